@@ -38,6 +38,7 @@ class Storage:
 
     def __init__(self, *offsets: SourceOffset) -> None:
         self.offsets, self.failures = list(offsets), 0
+        self.marks: dict[str, Mapping[str, Any]] = {}
 
     async def load(self) -> list[SourceOffset]:
         return self.offsets
@@ -47,6 +48,12 @@ class Storage:
         if self.failures >= 0:
             raise ConnectError("The disk is full.")
         self.offsets += offsets
+
+    async def load_mark(self, topic: str) -> Mapping[str, Any] | None:
+        return self.marks.get(topic)
+
+    async def store_mark(self, topic: str, mark: Mapping[str, Any]) -> None:
+        self.marks[topic] = mark
 
     @property
     def line(self) -> int | None:

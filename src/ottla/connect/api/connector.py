@@ -185,6 +185,30 @@ class SinkExtras(Connector):
     """Whether fractional numbers in schemaless JSON arrive as exact `Decimal` values instead of `float`."""
 
     @property
+    def uses_key(self) -> bool:
+        """Whether the sink reads `record.key`. If not, a key in an unexpected format can't stop it.
+
+        The key is then None, unless a transformation uses it.
+        """
+        return True
+
+    @property
+    def applies_type_headers(self) -> bool:
+        """Whether the sink decodes fields by their type header, and so doesn't need their plain form.
+
+        :meta private:
+        """
+        return False
+
+    @property
+    def forwards_bytes(self) -> bool:
+        """Whether a source's value of bytes stays bytes, even if it holds JSON or text.
+
+        :meta private:
+        """
+        return False
+
+    @property
     def accepts_replays(self) -> bool:
         """Whether the sink can write replayed dead letters.
 

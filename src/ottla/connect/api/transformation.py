@@ -1,6 +1,7 @@
 """The base classes for transformations and predicates (KIP-66, KIP-585)."""
 
 from abc import ABC, abstractmethod
+from typing import ClassVar
 
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Record
@@ -23,6 +24,17 @@ class Transformation(Plugin, ABC):
         ```
     """
 
+    uses_key: ClassVar[bool] = True
+    """Whether the transformation reads `record.key`. A sink's task doesn't decode a key that nothing uses."""
+
+    @property
+    def replaces_key(self) -> bool:
+        """Whether every record gets a new key.
+
+        :meta private:
+        """
+        return False
+
     @abstractmethod
     def apply(self, record: Record) -> Record | None:
         """Return a modified copy of the record, or None to drop it. Raises DataError."""
@@ -40,6 +52,9 @@ class Predicate(Plugin, ABC):
                 return record.key is not None
         ```
     """
+
+    uses_key: ClassVar[bool] = True
+    """Whether the predicate reads `record.key`."""
 
     @abstractmethod
     def test(self, record: Record) -> bool:

@@ -17,6 +17,8 @@ from ottla.connect.config.plugins import Plugins
 from ottla.web.config import TLS_RULES, ServiceConfig
 
 _CONVERTERS = "org.apache.kafka.connect"
+PLAIN_CONVERTERS = dict.fromkeys(("key.converter", "value.converter"), "ottla.connect.PlainConverter")
+"""The converters of Ottla's own workers. A worker's file keeps Kafka's defaults."""
 _CODE_SUFFIXES = (".py", ".pyc", ".pth", ".so")
 
 

@@ -13,6 +13,7 @@ from ottla.connect.api.connector import SelfReconnecting, Sink
 from ottla.connect.api.errors import ConnectError, as_connect_error
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.converters.string_converter import StringConverter
+from ottla.connect.values.plain_form import plain_value
 from ottla.host.system_calls import full_sync
 
 
@@ -24,6 +25,14 @@ class FileStreamSink(Sink, SelfReconnecting):
 
     file: Path | None = setting(default=None, importance="HIGH")
     """The file to append to. Defaults to the worker's standard output."""
+
+    @property
+    def uses_key(self) -> bool:
+        return False
+
+    @property
+    def forwards_bytes(self) -> bool:
+        return True
 
     def open(self) -> None:
         self._text = StringConverter()
@@ -68,7 +77,8 @@ class FileStreamSink(Sink, SelfReconnecting):
     def _line(self, record: SinkRecord) -> bytes:
         if isinstance(record.value, bytes):
             return record.value
-        line = self._text.serialize(record.topic, record.value_schema, record.value)
+        schema = record.value_schema
+        line = self._text.serialize(record.topic, schema, plain_value(schema, record.value))
         return b"null" if line is None else line
 
     def _append(self, data: bytes) -> None:

@@ -2,7 +2,8 @@
 
 They are registered under the same class names as Kafka's, so existing configurations keep working. The
 modules here handle strings, numbers, booleans, raw bytes and headers. The `json` package contains
-`JsonConverter`, and `registered` contains the converters that use a schema registry.
+`JsonConverter`, and `registered` contains the converters that use a schema registry. `PlainConverter` is
+Ottla's own.
 """
 
 from typing import Final
@@ -18,6 +19,7 @@ from ottla.connect.converters.number_converters import (
     LongConverter,
     ShortConverter,
 )
+from ottla.connect.converters.plain_converter import PlainConverter
 from ottla.connect.converters.simple_header_converter import SimpleHeaderConverter
 from ottla.connect.converters.string_converter import StringConverter
 
@@ -29,6 +31,7 @@ PLUGINS: Final[list[type[Plugin]]] = [
     IntegerConverter,
     JsonConverter,
     LongConverter,
+    PlainConverter,
     ShortConverter,
     SimpleHeaderConverter,
     StringConverter,

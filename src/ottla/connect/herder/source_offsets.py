@@ -8,7 +8,7 @@ from dataclasses import replace
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.config.worker_config import DistributedConfig
 from ottla.connect.core.config_state import Properties
-from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.source_offsets import Position, SourceOffset
 from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.herder import jobs
 from ottla.connect.herder.worker_state import WorkerState
@@ -18,6 +18,8 @@ from ottla.connect.storage.topic_log import TopicLog
 from ottla.protocol.errors import KafkaError
 
 _KEY = "offsets.storage.topic"
+_MARKS = ""
+"""The name under which the topics' formats are stored. No connector can have it, so none can delete them."""
 
 
 class _OwnTopic:
@@ -141,3 +143,15 @@ class TaskOffsets:
                 await self._offsets.store(name, self._spec.properties, offsets)
         except KafkaError as error:
             raise ConnectError(f"The offsets can't be stored: {error}") from None
+
+    async def load_mark(self, topic: str) -> Position | None:
+        try:
+            return await self._offsets.shared.find(_MARKS, {"topic": topic})
+        except KafkaError as error:
+            raise ConnectError(f"The format of the topic {topic} can't be read: {error}") from None
+
+    async def store_mark(self, topic: str, mark: Position) -> None:
+        try:
+            await self._offsets.shared.store(_MARKS, [SourceOffset({"topic": topic}, mark)])
+        except KafkaError as error:
+            raise ConnectError(f"The format of the topic {topic} can't be stored: {error}") from None

@@ -20,7 +20,7 @@ from typing import Any, Final, NamedTuple
 from ottla.client.runtime.error_details import log_details
 from ottla.connect.api.errors import ConnectError, explain
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
-from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.source_offsets import Position, SourceOffset
 from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.hosts.garbage_collection import collect_periodically
 from ottla.connect.hosts.host import Job, Report, Supervision, run_task
@@ -140,6 +140,13 @@ class _Worker:
 
     async def store(self, offsets: Sequence[SourceOffset]) -> None:
         await self._ask("store", list(offsets))
+
+    async def load_mark(self, topic: str) -> Position | None:
+        mark: Position | None = await self._ask("load_mark", topic)
+        return mark
+
+    async def store_mark(self, topic: str, mark: Position) -> None:
+        await self._ask("store_mark", topic, mark)
 
     async def listen(self) -> None:
         while (message := await self.pipe.receive()) is not None:

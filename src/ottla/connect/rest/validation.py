@@ -23,7 +23,7 @@ from ottla.connect.config.connector_config import CONVERTERS, SinkConfig, config
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core.config_state import Properties
-from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.source_offsets import Position, SourceOffset
 from ottla.connect.core.task_spec import TaskId, TaskSpec
 from ottla.connect.herder.errors import BadRequest
 from ottla.connect.rest.keys import Key, common_keys, keys_of
@@ -305,4 +305,10 @@ class _NoOffsets:
         return []
 
     async def store(self, offsets: Sequence[SourceOffset]) -> None:
+        raise AssertionError("the task never runs")
+
+    async def load_mark(self, topic: str) -> Position | None:
+        raise AssertionError("the task never runs")
+
+    async def store_mark(self, topic: str, mark: Position) -> None:
         raise AssertionError("the task never runs")

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager
 
-from ottla.connect.core.source_offsets import SourceOffset, decode_offset, encode_key, encode_offset
+from ottla.connect.core.source_offsets import Position, SourceOffset, decode_offset, encode_key, encode_offset
 from ottla.connect.storage.log import Log
 
 
@@ -25,6 +25,12 @@ class OffsetStore:
         """Return a connector's committed offsets, keyed by their source partition's canonical key."""
         await self._log.read_to_end()
         return {key: offset for key, (_, offset) in self._offsets.get(connector, {}).items()}
+
+    async def find(self, connector: str, partition: Position) -> Position | None:
+        """Return one source partition's committed offset, or None."""
+        await self._log.read_to_end()
+        entry = self._offsets.get(connector, {}).get(encode_key(connector, partition))
+        return entry and entry[1].offset
 
     async def store(self, connector: str, offsets: Sequence[SourceOffset]) -> None:
         stored = self._offsets.get(connector, {})

@@ -6,6 +6,7 @@ step is hardly faster, and plugins would see the records that follow a failed re
 
 from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
+from functools import partial
 from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.client.core.consumer.record import RawRecord
@@ -22,8 +23,11 @@ from ottla.connect.api.transformation import Predicate, Transformation
 from ottla.connect.config.connector_config import Configured, describe_internal_topic
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.converters.json.converter import JsonConverter
-from ottla.connect.values.type_header import logical_type_headers
+from ottla.connect.converters.plain_converter import PlainConverter
+from ottla.connect.tasks.type_reader import TypeReader
+from ottla.connect.tasks.type_writer import TypeWriter, drops_schemas, plain_key_headers
+from ottla.connect.tasks.written_forms import WrittenForms
+from ottla.connect.values import type_header
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.topics import topic_name_error
 
@@ -103,6 +107,8 @@ class _Link(NamedTuple):
     is_negated: bool
     class_name: str
     alias: str
+    uses_key: bool
+    replaces_key: bool
 
 
 class Pipeline:
@@ -121,15 +127,6 @@ class Pipeline:
 
         by_header = {KEY_HEADER: self.key_converter, VALUE_HEADER: self.value_converter}
         self._id_headers = [name for name, converter in by_header.items() if converter.has_schema_ids]
-
-        drops_schemas = any(
-            isinstance(converter, JsonConverter) and not converter.schemas_enable
-            for converter in by_header.values()
-        )
-        source = configured.connector
-        self._type_headers = (
-            _type_headers_of(source) if drops_schemas and isinstance(source, Source) else None
-        )
         self._source_class = configured.connector.class_name
         self._internal_topics = worker.internal_topics
 
@@ -140,6 +137,19 @@ class Pipeline:
         self._chain = [
             _link(alias, properties, predicates, worker) for alias in _unique("transforms", config.transforms)
         ]
+
+        converters = {"key": self.key_converter, "value": self.value_converter}
+        self.forms = WrittenForms(converters, {part for part in converters if _is_own(part, properties)})
+        connector = configured.connector
+        self._type_writer = None
+        if isinstance(connector, Source) and any(map(drops_schemas, converters.values())):
+            self._type_writer = TypeWriter(_type_headers_of(connector), *converters.values())
+
+        sink = connector if isinstance(connector, Sink) else None
+        self._uses_key = sink is None or _is_key_used(self._chain, sink)
+        reader = partial(TypeReader, sink=sink, has_transformations=bool(self._chain))
+        self._key_reader = reader(type_header.KEY_HEADER, self.key_converter)
+        self._value_reader = reader(type_header.VALUE_HEADER, self.value_converter)
 
     def encode(self, record: SourceRecord, *, is_transformed: bool = False) -> Encoded | None:
         """Transform and serialize a record, or return None if it is dropped. Raises StageError."""
@@ -159,9 +169,6 @@ class Pipeline:
             )
 
         raw_headers = self._encode_headers(topic, headers) if headers else ()
-        if self._type_headers is not None and (added := self._type_headers(record)):
-            raw_headers = [*raw_headers, *self._encode_headers(topic, added)]
-
         try:
             key = self.key_converter.serialize(topic, record.key_schema, record.key)
             if key is not None and key.__class__ is not bytes:
@@ -175,20 +182,42 @@ class Pipeline:
         except BaseException as error:
             raise StageError(Stage.VALUE_CONVERTER, self.value_converter.class_name, error) from error
 
+        if self._type_writer is not None:
+            self.forms.note(record)
+            added = self._type_writer.headers(record, key, value)
+            raw_headers = [*raw_headers, *self._encode_headers(topic, added)] if added else raw_headers
         return topic, value, key, raw_headers, record.partition, record.timestamp_ms
+
+    def encode_key(
+        self, topic: str, key: object
+    ) -> tuple[bytes | None, tuple[tuple[str, bytes | None], ...]]:
+        """Serialize a key without a schema, and return it with the type header that a source would add."""
+        data = self.key_converter.serialize(topic, None, key)
+        if data is None or not isinstance(self.key_converter, PlainConverter):
+            return data, ()
+        return data, tuple(self._encode_headers(topic, plain_key_headers(None, key, data, ())))
 
     def decode(self, raw: RawRecord) -> SinkRecord | None:
         """Deserialize and transform a record, or return None if it is dropped. Raises StageError."""
         if self._id_headers and raw.headers:
             raw = move_ids_from_headers(raw, self._id_headers)
-        topic, partition, offset, timestamp_ms, raw_key, raw_value, headers = raw[:7]
+        topic, partition, offset, timestamp_ms, raw_key, raw_value, raw_headers = raw[:7]
+        headers = self._decode_headers(topic, raw_headers) if raw_headers else ()
 
         try:
-            key_schema, key = self.key_converter.deserialize(topic, raw_key)
+            if not self._uses_key:
+                key_schema = key = None
+            elif headers:
+                key_schema, key, headers = self._key_reader.read(topic, raw_key, headers)
+            else:
+                key_schema, key = self.key_converter.deserialize(topic, raw_key)
         except BaseException as error:
             raise StageError(Stage.KEY_CONVERTER, self.key_converter.class_name, error) from error
         try:
-            value_schema, value = self.value_converter.deserialize(topic, raw_value)
+            if headers:
+                value_schema, value, headers = self._value_reader.read(topic, raw_value, headers)
+            else:
+                value_schema, value = self.value_converter.deserialize(topic, raw_value)
         except BaseException as error:
             raise StageError(Stage.VALUE_CONVERTER, self.value_converter.class_name, error) from error
 
@@ -200,7 +229,7 @@ class Pipeline:
             key_schema=key_schema,
             partition=partition,
             timestamp_ms=timestamp_ms if timestamp_ms >= 0 else None,
-            headers=self._decode_headers(topic, headers) if headers else (),
+            headers=headers,
             original_topic=topic,
             original_partition=partition,
             offset=offset,
@@ -211,7 +240,7 @@ class Pipeline:
     def transform(self, record: AnyRecord) -> AnyRecord | None:
         """Apply the transformations, returning None if one drops the record. Raises StageError."""
         topic = record.topic
-        for apply, test, is_negated, class_name, alias in self._chain:
+        for apply, test, is_negated, class_name, alias, _, _ in self._chain:
             try:
                 if test is not None and bool(test(record)) is is_negated:
                     continue
@@ -256,7 +285,7 @@ def create_converter(part: str, properties: Mapping[str, str], worker: WorkerCon
     either the connector's or the worker's.
     """
     key = f"{part}.converter"
-    is_own = bool(properties.get(key, "").strip())
+    is_own = _is_own(part, properties)
     name = properties[key] if is_own else getattr(worker, f"{part}_converter")
     converter_class = _find(Converter, key, name, worker)
     if converter_class.is_only_for_headers and part != "header":
@@ -269,9 +298,23 @@ def create_converter(part: str, properties: Mapping[str, str], worker: WorkerCon
     return converter
 
 
+def _is_own(part: str, properties: Mapping[str, str]) -> bool:
+    return bool(properties.get(f"{part}.converter", "").strip())
+
+
 def _type_headers_of(source: Source) -> Callable[[SourceRecord], tuple[Header, ...]]:
     has_own_headers = type(source).type_headers is not Source.type_headers
-    return source.type_headers if has_own_headers else logical_type_headers
+    return source.type_headers if has_own_headers else type_header.logical_type_headers
+
+
+def _is_key_used(chain: Sequence[_Link], sink: Sink) -> bool:
+    """Return whether a predicate, a transformation or the sink reads the key that Kafka holds."""
+    for link in chain:
+        if link.uses_key:
+            return True
+        if link.replaces_key:
+            return False
+    return sink.uses_key
 
 
 def _link(
@@ -289,8 +332,16 @@ def _link(
             "predicate to be negated."
         )
 
-    test = predicates[condition.predicate].test if condition.predicate else None
-    return _Link(transformation.apply, test, condition.negate, transformation.class_name, alias)
+    predicate = predicates[condition.predicate] if condition.predicate else None
+    return _Link(
+        apply=transformation.apply,
+        test=predicate.test if predicate else None,
+        is_negated=condition.negate,
+        class_name=transformation.class_name,
+        alias=alias,
+        uses_key=transformation.uses_key or (predicate is not None and predicate.uses_key),
+        replaces_key=transformation.replaces_key and predicate is None,
+    )
 
 
 def _create(

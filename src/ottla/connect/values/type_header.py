@@ -2,6 +2,10 @@
 
 In schemaless JSON, 1772323200000 could be milliseconds or microseconds, and "1234" could be a number or
 Base64. To remove the ambiguity, sources add a header such as `id=int32&seen=timestamp-ms` for sinks to read.
+
+A header can also say how to parse a whole key or value: that the key `7` is a number, or that the value `1e3`
+isn't one. Streams forwards headers with a new key or value, so such a header is sealed with the CRC-32 of the
+bytes that it describes, as in `=int32@6abf4a82`, and doesn't apply to any others.
 """
 
 import re
@@ -9,6 +13,7 @@ from collections.abc import Mapping
 from functools import lru_cache, partial
 from typing import Final, TypeVar
 from urllib.parse import parse_qsl, urlencode
+from zlib import crc32
 
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
@@ -19,6 +24,8 @@ from ottla.connect.values.schema_cache import SchemaCache
 Types = Mapping[str, str]
 """Logical types by field name. A key that isn't a struct is listed under the name `WHOLE`."""
 WHOLE: Final = ""
+RAW: Final = "raw"
+"""The type of a whole key or value that was written unchanged, instead of as JSON."""
 KEY_HEADER: Final = "__ottla.key.types"
 VALUE_HEADER: Final = "__ottla.value.types"
 _STRING: Final = Schema(Type.STRING)
@@ -51,14 +58,14 @@ def field_types(record: Record, schema: Schema | None, header_name: str) -> Type
         return _TYPES.get(schema)
     for name, text, _ in record.headers:
         if name == header_name and isinstance(text, str):
-            return _parse(text)
+            return parse_types(text)
     return {}
 
 
 def with_types(record: AnyRecord, header_name: str, types: Types) -> AnyRecord:
     """Return a record whose header lists these types instead. Without any types, it has no such header."""
     others = tuple(header for header in record.headers if header.key != header_name)
-    return record.replace(headers=(*others, _header(header_name, types)) if types else others)
+    return record.replace(headers=(*others, header_of(header_name, types)) if types else others)
 
 
 def type_of_field(record: Record, path: str) -> str:
@@ -71,7 +78,29 @@ def type_of_field(record: Record, path: str) -> str:
     return "" if schema is None else logical_type(schema)
 
 
+def header_of(name: str, types: Types) -> Header:
+    return Header(name, urlencode(types, safe=":[]"), _STRING)
+
+
+@lru_cache(256)
+def parse_types(text: str) -> Types:
+    return dict(parse_qsl(text))
+
+
+def sealed_header(name: str, logical: str, data: bytes) -> Header:
+    """Return a header that gives the type of exactly this serialized key or value."""
+    return Header(name, f"={logical}@{crc32(data):08x}", _STRING)
+
+
+def unsealed(text: str, data: bytes) -> str:
+    """Return a header's text without its checksum, or an empty string if it was sealed for other data."""
+    types, _, checksum = text.partition("@")
+    return types if not checksum or checksum == f"{crc32(data):08x}" else ""
+
+
 def _fields(schema: Schema) -> Mapping[str, Schema]:
+    if is_logical(schema):
+        return {WHOLE: schema}
     is_event = schema.fields.keys() >= ENVELOPE and schema.fields["source"].type is Type.STRUCT
     return (schema.fields["after"] if is_event else schema).fields or {WHOLE: schema}
 
@@ -81,21 +110,12 @@ def _of_schema(schema: Schema) -> Types:
 
 
 def _headers(name: str, schema: Schema) -> tuple[Header, ...]:
-    return () if schema.type is Type.STRING else (_header(name, _of_schema(schema)),)
+    return () if schema.type is Type.STRING else (header_of(name, _of_schema(schema)),)
 
 
 def _logical_headers(name: str, schema: Schema) -> tuple[Header, ...]:
     types = {field: logical_type(type_) for field, type_ in _fields(schema).items() if is_logical(type_)}
-    return (_header(name, types),) if types else ()
-
-
-def _header(name: str, types: Types) -> Header:
-    return Header(name, urlencode(types, safe=":[]"), _STRING)
-
-
-@lru_cache(32)
-def _parse(text: str) -> Types:
-    return dict(parse_qsl(text))
+    return (header_of(name, types),) if types else ()
 
 
 _TYPES: Final = SchemaCache(_of_schema, _CACHE_SIZE)

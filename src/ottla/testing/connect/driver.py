@@ -15,7 +15,7 @@ from ottla.connect.api.connector import Connector
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.config.connector_config import configure_connector
 from ottla.connect.config.plugins import Plugins
-from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS, WorkerConfig
 from ottla.connect.tasks.connector_keys import check_connector_keys
 from ottla.connect.tasks.pipeline import Pipeline
 from ottla.testing.loop_thread import LoopThread
@@ -24,12 +24,7 @@ Result = TypeVar("Result")
 Config = Mapping[str, object]
 """A connector's settings. Values are converted to strings."""
 _CANCEL_S: Final = 0.05
-_WORKER: Final = {
-    "allowed.paths": "/",
-    "plugin.path": ".",
-    "key.converter.schemas.enable": "false",
-    "value.converter.schemas.enable": "false",
-}
+_WORKER: Final = {"allowed.paths": "/", "plugin.path": ".", **PLAIN_CONVERTERS}
 """The worker's settings, which use the same data formats as `ottla connect start`."""
 
 

@@ -1,11 +1,11 @@
 """Runs a sink without a broker."""
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord, check_is_raw
 from ottla.client.core.stored_offset import StoredOffset, stored_offsets_of
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.connector import MaybeAsync, SelfReconnecting, Sink, has_state
@@ -57,7 +57,7 @@ class SinkDriver(Driver):
         """
         topic = self._partition.topic
         pipeline = self._pipeline
-        raw_key = key if isinstance(key, bytes) else pipeline.key_converter.serialize(topic, None, key)
+        raw_key, headers = (key, ()) if isinstance(key, bytes) else pipeline.encode_key(topic, key)
 
         for value in values:
             raw = (
@@ -65,7 +65,27 @@ class SinkDriver(Driver):
                 if isinstance(value, bytes)
                 else pipeline.value_converter.serialize(topic, schema, value)
             )
-            self._log.append(ConsumerRecord(topic, 0, len(self._log), wall_ms(), raw_key, raw))
+            self._log.append(ConsumerRecord(topic, 0, len(self._log), wall_ms(), raw_key, raw, headers))
+        self._run("write the records", self._deliver())
+
+    def write_records(self, records: Iterable[ConsumerRecord[Any, Any]]) -> None:
+        """Like `write`, but for records as Kafka holds them, with their bytes, headers and timestamps.
+
+        They come from `SourceDriver.read_records`, or from a Streams driver's `read_records` with a topic
+        that has no types, such as `Topic("report")`. Raises ValueError for a record from another topic than
+        the sink's, and TypeError for one that is already deserialized.
+        """
+        topic = self._partition.topic
+        added = list(records)
+        for record in added:
+            check_is_raw(record)
+            if record.topic != topic:
+                raise ValueError(
+                    f'The sink reads {topic}, not {record.topic}. Set "topics" to {record.topic}.'
+                )
+
+        for record in added:
+            self._log.append(record._replace(partition=0, offset=len(self._log)))
         self._run("write the records", self._deliver())
 
     def commit(self) -> None:

@@ -1,12 +1,14 @@
 """Runs a source without a broker."""
 
 import asyncio
-from collections import deque
+from collections import Counter, deque
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import DataError, Retry, TaskStopped, explain
 from ottla.connect.api.plugin import Plugin
@@ -26,6 +28,11 @@ class _Buffered:
     record: SourceRecord | None
     offset: SourceOffset | None
     on_durable: Callable[[], object] | None = None
+
+
+class _Written(NamedTuple):
+    record: SourceRecord
+    raw: RawRecord
 
 
 class SourceDriver(Driver):
@@ -66,6 +73,7 @@ class SourceDriver(Driver):
         self.activity: str | None = None
         """The progress that the source has reported with `report`."""
         self._stored: dict[bytes, SourceOffset] = {}
+        self._log_ends = Counter[str]()
         super().__init__(source, config, plugins, timeout_ms / 1000)
 
     def read(self, count: int | None = None) -> list[SourceRecord]:
@@ -75,11 +83,22 @@ class SourceDriver(Driver):
             count: How many records to wait for. By default, returns all records up to the first empty `poll`,
                 or all that `run` has emitted so far.
         """
-        return self._run(f"pass {count or 'its'} records", self._read(count))
+        return [written.record for written in self._wait_for(count)]
+
+    def read_records(self, count: int | None = None) -> list[ConsumerRecord[bytes | None, bytes | None]]:
+        """Like `read`, but return the bytes, headers and timestamps that a worker would write to Kafka.
+
+        Pass the result to a Streams driver's `send_records`, or to `SinkDriver.write_records`. Every topic
+        has one partition.
+        """
+        return [written.raw for written in self._wait_for(count)]
 
     def poll(self) -> list[SourceRecord]:
         """Return the records from one `poll`, or the records that the source's `run` has emitted so far."""
-        return self._run("pass its records", self._poll())
+        return [written.record for written in self._run("pass its records", self._poll())]
+
+    def _wait_for(self, count: int | None) -> list[_Written]:
+        return self._run(f"pass {count or 'its'} records", self._read(count))
 
     # --- the task, as the source sees it ---------------------------------------------------------
 
@@ -186,8 +205,8 @@ class SourceDriver(Driver):
             with suppress(TaskStopped):
                 self._running.result()
 
-    async def _read(self, count: int | None) -> list[SourceRecord]:
-        records: list[SourceRecord] = []
+    async def _read(self, count: int | None) -> list[_Written]:
+        records: list[_Written] = []
         while count is None or len(records) < count:
             if self._buffer:
                 records += self._make_durable(self._buffer.popleft())
@@ -197,7 +216,7 @@ class SourceDriver(Driver):
                 await asyncio.sleep(_PAUSE_S)
         return records
 
-    async def _poll(self) -> list[SourceRecord]:
+    async def _poll(self) -> list[_Written]:
         await self._fill()
         return [
             record for _ in range(len(self._buffer)) for record in self._make_durable(self._buffer.popleft())
@@ -233,7 +252,7 @@ class SourceDriver(Driver):
             self._setters[key] = buffered
         self._buffer.append(buffered)
 
-    def _make_durable(self, buffered: _Buffered) -> list[SourceRecord]:
+    def _make_durable(self, buffered: _Buffered) -> list[_Written]:
         record, offset, on_durable = buffered.record, buffered.offset, buffered.on_durable
         written = None if record is None else self._convert(record)
         if offset is not None:
@@ -242,14 +261,20 @@ class SourceDriver(Driver):
             on_durable()
         return [] if written is None else [written]
 
-    def _convert(self, record: SourceRecord) -> SourceRecord | None:
+    def _convert(self, record: SourceRecord) -> _Written | None:
         try:
             transformed = record if record.rejection else self._pipeline.transform(record)
-            if transformed is not None:
-                self._pipeline.encode(transformed, is_transformed=True)
+            encoded = None if transformed is None else self._pipeline.encode(transformed, is_transformed=True)
         except StageError as error:
             if not error.is_invalid_record or self._configured.config.errors_tolerance == "none":
                 raise
             self.failed_records.append(record)
             return None
-        return transformed
+        if transformed is None or encoded is None:
+            return None
+
+        topic, value, key, headers, _, timestamp_ms = encoded
+        timestamp_ms = wall_ms() if timestamp_ms is None else timestamp_ms
+        raw = ConsumerRecord(topic, 0, self._log_ends[topic], timestamp_ms, key, value, tuple(headers))
+        self._log_ends[topic] += 1
+        return _Written(transformed, raw)

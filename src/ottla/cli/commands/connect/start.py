@@ -9,7 +9,8 @@ from ottla.cli.connect_worker.files import read_properties
 from ottla.cli.targets.addresses import BROKERS
 from ottla.cli.terminal.options import FILE
 from ottla.cli.workflows.service_command import service_options, service_target
-from ottla.connect.config.worker_config import DistributedConfig
+from ottla.connect.config.connector_config import CONVERTERS
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS, DistributedConfig
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.standard_output import write_or_drop
 from ottla.host.windows import require_unix
@@ -26,12 +27,12 @@ _DEFAULTS = {
     "offset.storage.partitions": "1",
     "status.storage.partitions": "1",
     "offset.flush.interval.ms": "1000",
-    "key.converter.schemas.enable": "false",
-    "value.converter.schemas.enable": "false",
     "allowed.paths": _FILES,
 }
 """Worker settings to use when no file is given. The topic names come from Kafka's
 `connect-distributed.properties`."""
+_JSON_WITHOUT_SCHEMAS = {"key.converter.schemas.enable": "false", "value.converter.schemas.enable": "false"}
+"""The converter settings to start from if the user overrides any, since those refer to Kafka's default."""
 
 
 @click.command("start")
@@ -42,8 +43,8 @@ _DEFAULTS = {
 def command(**options: Any) -> int:
     """Run a Connect worker.
 
-    FILE is a worker properties file, as used by connect-distributed.sh. Without FILE, the worker writes JSON
-    without schemas, and lets connectors use the directory ./files.
+    FILE is a worker properties file, as used by connect-distributed.sh. Without FILE, the worker uses the
+    format of Ottla's client, and lets connectors use the directory ./files.
     """
     require_unix("A Connect worker")
     from ottla.cli.connect_worker.process import run_until_signal  # slow, and only this subcommand needs it
@@ -71,7 +72,11 @@ def _properties(options: dict[str, Any]) -> dict[str, str]:
         "plugin.path": options["plugin_path"],
     }
     properties |= {key: text for key, text in from_options.items() if text is not None}
-    return properties | dict(options["overrides"])
+    overrides = dict(options["overrides"])
+    if options["file"] is None:
+        has_converter = any(key.startswith(CONVERTERS) for key in overrides)
+        properties |= _JSON_WITHOUT_SCHEMAS if has_converter else PLAIN_CONVERTERS
+    return properties | overrides
 
 
 def _announce(url: str) -> None:

@@ -54,3 +54,14 @@ class ConsumerRecord(NamedTuple, Generic[Key, Value]):
 
 
 RawRecord = ConsumerRecord[bytes | None, bytes | None]
+
+
+def check_is_raw(record: object) -> None:
+    """Raise TypeError unless a test driver was given a record as Kafka holds it."""
+    if not isinstance(record, ConsumerRecord) or not all(
+        part is None or isinstance(part, bytes) for part in (record.key, record.value)
+    ):
+        raise TypeError(
+            "Pass records whose keys and values are bytes: from SourceDriver.read_records, or from a Streams "
+            'driver\'s read_records with a topic that has no types, such as Topic("report").'
+        )

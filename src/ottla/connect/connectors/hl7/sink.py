@@ -104,6 +104,14 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
         if not self.ssl_enabled and (self.ssl_truststore_location or self.ssl_keystore_location):
             raise ConfigException("A trust store or a key store needs ssl.enabled=true.")
 
+    @property
+    def uses_key(self) -> bool:
+        return False
+
+    @property
+    def forwards_bytes(self) -> bool:
+        return True
+
     async def open(self) -> None:
         self._tls = self.tls_context() if self.ssl_enabled else None
         self._session: Session | None = None

@@ -27,6 +27,7 @@ from ottla.connect.connectors.http.client_config import ClientConfig, status_cod
 from ottla.connect.connectors.http.fhir_batches import check_batch
 from ottla.connect.connectors.http.forwarding import ForwardedRequest
 from ottla.connect.connectors.http.urls import fill, parse_url
+from ottla.connect.values.plain_form import plain_value
 
 _GONE: Final = (404, 410)
 _MISCONFIGURED_STATUSES: Final = (405, 406, 415)
@@ -137,6 +138,10 @@ class HttpSink(ReportingSink, ClientConfig):
         if self.request_body_format == "json" and self.batch_max_size > 1 and not self.batch_json_as_array:
             raise ConfigException("batch.json.as.array=false needs batch.max.size=1.")
 
+    @property
+    def uses_key(self) -> bool:
+        return "${key}" in self._url.target
+
     async def open(self) -> None:
         self._client = Client(self, self._url.origin, self.task.count, needs_bodies=False)
 
@@ -152,7 +157,7 @@ class HttpSink(ReportingSink, ClientConfig):
         body = b""
         if first.value is not None:
             encode = as_json if self.request_body_format == "json" else as_bytes
-            values = [encode(record.value) for record in records]
+            values = [encode(plain_value(record.value_schema, record.value)) for record in records]
             body = values[0] if self.request_from_headers else self._body(values)
             headers["Content-Type"] = self._content_type(first.value)
 

@@ -8,6 +8,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.connectors.http.bodies import as_bytes, field_of
+from ottla.connect.values.plain_form import plain_value
 
 _VARIABLE: Final = re.compile(r"\$\{([^}]+)\}")
 _TARGET_LENGTH_MAX: Final = 8_000
@@ -57,8 +58,7 @@ def fill(target: str, record: SinkRecord) -> str:
     """
 
     def replace(found: re.Match[str]) -> str:
-        builtin_values = {"topic": record.topic, "key": record.key}
-        value = builtin_values[found[1]] if found[1] in builtin_values else field_of(record.value, found[1])
+        value = _variable(found[1], record)
         data = b"" if value is None else as_bytes(value)
         if data in (b"", b".", b".."):
             raise DataError(f"The record has no usable value for {found[0]} in the address.")
@@ -68,3 +68,17 @@ def fill(target: str, record: SinkRecord) -> str:
     if len(filled) > _TARGET_LENGTH_MAX:
         raise DataError(f"The address would be longer than {_TARGET_LENGTH_MAX} characters.")
     return filled
+
+
+def _variable(name: str, record: SinkRecord) -> object:
+    if name == "topic":
+        return record.topic
+    if name != "key":
+        return field_of(plain_value(record.value_schema, record.value), name)
+
+    key = plain_value(record.key_schema, record.key)
+    if isinstance(key, dict | list):
+        raise DataError(
+            "http.api.url contains ${key}, but the key has fields. Choose one with ExtractField$Key."
+        )
+    return key

@@ -1,6 +1,7 @@
 """An MQTT sink that is compatible with Confluent's `MqttSinkConnector`."""
 
 from collections.abc import Sequence
+from decimal import Decimal
 from typing import Any, Final
 
 from ottla import __version__
@@ -12,6 +13,7 @@ from ottla.connect.connectors.mqtt.topics import Template, check_name
 from ottla.connect.connectors.tls_config import JAVA_TLS_KEYS
 from ottla.connect.converters.json.syntax import write_json
 from ottla.connect.converters.json.writing import write_schemaless
+from ottla.connect.values.plain_form import plain_value
 
 _PLACEHOLDERS: Final = ("topic", "key")
 
@@ -61,6 +63,14 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
     mqtt_clean_session_enabled: bool = setting(default=True, check=_check_clean, importance="LOW")
     """Whether the sink uses a clean session. Only `true` is supported."""
 
+    @property
+    def uses_key(self) -> bool:
+        return "key" in Template(self.mqtt_topic, _PLACEHOLDERS).names
+
+    @property
+    def forwards_bytes(self) -> bool:
+        return True
+
     async def open(self) -> None:
         self._template = Template(self.mqtt_topic, _PLACEHOLDERS)
         self._publisher = Publisher(
@@ -78,7 +88,8 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
         names: dict[tuple[str, str], str] = {}
         for record in records:
             try:
-                messages.append((self._name(record, names), self._payload(record.value)))
+                payload = self._payload(plain_value(record.value_schema, record.value))
+                messages.append((self._name(record, names), payload))
                 valid.append(record)
             except DataError as error:
                 self.task.reject(record, str(error))
@@ -91,7 +102,7 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
 
     def _name(self, record: SinkRecord, cache: dict[tuple[str, str], str]) -> str:
         """Return the MQTT topic for a record. `cache` holds earlier results, by Kafka topic and key."""
-        key = _key_text(record.key) if "key" in self._template.names else ""
+        key = _key_text(plain_value(record.key_schema, record.key)) if "key" in self._template.names else ""
         name = cache.get((record.topic, key))
         if name is None:
             name = self._template.fill({"topic": record.topic, "key": key})
@@ -119,6 +130,9 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
 def _key_text(key: object) -> str:
     if isinstance(key, bytes):
         return key.decode(errors="surrogateescape")  # `check_name` rejects surrogates
-    if isinstance(key, str | int):
+    if isinstance(key, str | int | Decimal):
         return str(key)
-    raise DataError("mqtt.topic contains {key}, so the key must be a string or an integer.")
+    raise DataError(
+        "mqtt.topic contains {key}, so the key must be a string or an integer. If it has fields, choose one "
+        "with ExtractField$Key."
+    )

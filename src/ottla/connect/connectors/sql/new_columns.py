@@ -1,5 +1,6 @@
 """Chooses the SQL types for the columns that the sink creates."""
 
+import re
 from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, Final
@@ -12,6 +13,8 @@ IN_UTC: Final = "TIMESTAMPTZ"
 """Marks a column of instants, as its comment in MariaDB and as its type in SQLite. MariaDB's own TIMESTAMP
 can't hold a birth before 1970."""
 _INSTANT: Final = ("TIMESTAMPTZ", f"DATETIME(6) COMMENT '{IN_UTC}'", IN_UTC)
+_ISO_TEXT: Final = re.compile(r"(date|time|timestamp)-(text|local)")
+_BEYOND_PYTHON: Final = ("infinity", "-infinity", "24:00:00")
 _TYPES: Final = {
     "boolean": ("BOOLEAN", "BOOLEAN", "BOOLEAN"),
     "int8": ("SMALLINT", "SMALLINT", "SMALLINT"),
@@ -59,7 +62,7 @@ def column_type(logical: str | None, value: Any, dialect: Any, *, is_key: bool) 
         logical = "int64" if is_key and type(value) is int else _FAMILY_BY_CLASS.get(type(value), "json")
         if logical == "zoned" and value.tzinfo is None:
             logical = "timestamp"
-    elif "-text" in logical:
+    elif _ISO_TEXT.match(logical):
         logical = _type_of_iso_text(logical, value)
 
     name = meaning(logical).family
@@ -81,8 +84,8 @@ def _type_of_iso_text(logical: str, value: Any) -> str:
     """Choose a type for ISO 8601 strings. Only a value shows whether they have a time zone."""
     if logical.endswith("[]"):
         return _type_of_iso_text(logical[:-2], next(filter(None, value or ()), None)) + "[]"
-    if value is None:
-        return "zoned" if meaning(logical).family == "timestamp" else logical
+    if value is None or value in _BEYOND_PYTHON:
+        return "zoned" if logical == "timestamp-text" else logical
 
     try:
         match meaning(logical).family:

@@ -32,6 +32,9 @@ _NOT_FINITE: Final = {theirs: text for text, theirs in NOT_FINITE.items()}
 _INFINITE: Final = ("infinity", "-infinity")
 _INTEGER_LIMITS: Final = {"SMALLINT": 2**15, "INTEGER": 2**31, "BIGINT": 2**63}
 _PLAIN_NUMBER: Final = re.compile(r"[+-]?[0-9]*\.?[0-9]+")
+_NANOSECONDS: Final = re.compile(r"[.,][0-9]{6}0*+[1-9]")
+_DURATION: Final = re.compile(r"-?P(?:[0-9]+D)?(?:T[0-9.]+S)?")
+"""A duration as Ottla's client and the plain form write it."""
 _QUOTED: Final = r'"(?:[^"\\]++|\\.)*+"'
 _HSTORE: Final = re.compile(rf"(?:{_QUOTED}=>(?:{_QUOTED}|NULL)(?:, (?!$)|$))*+", re.DOTALL)
 _REMEDY: Final = "Change the type of the column, or convert the field with a transformation."
@@ -248,6 +251,7 @@ def _time(value: Any, binding: Binding) -> str:
     """
     if value == "24:00:00":
         return str(value)
+    _reject_lost_fraction(value, binding)
     moment = _in_column(datetime.combine(EPOCH, parse_iso_time(str(value))), binding)
     return moment.timetz().isoformat()
 
@@ -255,6 +259,7 @@ def _time(value: Any, binding: Binding) -> str:
 def _timestamp(value: Any, binding: Binding) -> str:
     if value in _INFINITE:
         return _infinite(value, binding)
+    _reject_lost_fraction(value, binding)
     moment = _in_column(value if isinstance(value, datetime) else parse_iso_timestamp(str(value)), binding)
     if binding.dialect != "postgresql" and moment.tzinfo:
         moment = moment.astimezone(UTC).replace(tzinfo=None)  # the session or the column is in UTC
@@ -267,7 +272,16 @@ def _in_column(moment: datetime, binding: Binding) -> datetime:
     return binding.zone.instant(moment) if binding.sql_type.timezone else binding.zone.local(moment)
 
 
+def _reject_lost_fraction(value: Any, binding: Binding) -> None:
+    """Check a string for nanoseconds, which parsing it would drop."""
+    if isinstance(value, str) and binding.logical_type is not None and _NANOSECONDS.search(value):
+        raise InvalidValue("No supported database stores nanoseconds. Use a text column.")
+
+
 def _interval(value: Any, binding: Binding) -> Any:
+    _reject_lost_fraction(value, binding)
+    if isinstance(value, str) and _DURATION.fullmatch(value):  # PostgreSQL rejects a sign before the P
+        value = msgspec.convert(value, timedelta)
     binding.reject_rounding(isinstance(value, timedelta) and value.microseconds % binding.resolution_us)
     return value
 

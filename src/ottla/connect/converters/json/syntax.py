@@ -53,6 +53,14 @@ def read_json(data: bytes | msgspec.Raw, fractions: type[float] | type[Decimal])
         return _read_leniently(bytes(data), FRACTION_PARSERS[fractions])
 
 
+def read_strict_json(data: bytes, fractions: type[float] | type[Decimal]) -> Any:
+    """Like `read_json`, but without the deviations from the standard that Kafka accepts."""
+    try:
+        return _DECODERS[fractions](data)
+    except (ValueError, ArithmeticError, RecursionError, msgspec.DecodeError):
+        raise DataError("The value is not JSON. Use StringConverter for plain text.") from None
+
+
 def _has_astral(data: bytes) -> bool:
     """Return whether UTF-8 data contains a character above U+FFFF. Much faster than using a regex."""
     return any(map(data.__contains__, _ASTRAL_STARTS))

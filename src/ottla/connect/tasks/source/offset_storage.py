@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Protocol
 
-from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.source_offsets import Position, SourceOffset
 
 
 class OffsetStorage(Protocol):
@@ -23,3 +23,9 @@ class OffsetStorage(Protocol):
         An exactly-once task writes its offsets itself, and calls this only to copy them from the connector's
         own offsets topic to the workers' shared topic.
         """
+
+    async def load_mark(self, topic: str) -> Position | None:
+        """Return what any task has stored about a topic's format, or None. Raises ConnectError."""
+
+    async def store_mark(self, topic: str, mark: Position) -> None:
+        """Durably store a topic's format, for all connectors. Raises ConnectError."""

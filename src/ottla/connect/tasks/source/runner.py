@@ -6,6 +6,7 @@ from contextlib import AbstractAsyncContextManager, ExitStack, suppress
 from pathlib import Path
 from typing import Any, Final, Protocol, runtime_checkable
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.dead_letters.replays import ReplayTarget
 from ottla.client.dead_letters.requests import OperatorRequests, Replay
@@ -22,6 +23,7 @@ from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.tasks.base_runner import BaseRunner
 from ottla.connect.tasks.clients import check_settings, producer_settings, transactional_id
 from ottla.connect.tasks.source.offset_storage import OffsetStorage
+from ottla.connect.tasks.source.plain_topics import PlainTopics
 from ottla.connect.tasks.source.transactional_writer import TransactionalWriter, TransactionSettings
 from ottla.connect.tasks.source.writer import Parts, SourceWriter
 from ottla.protocol.ids import TopicPartition
@@ -200,6 +202,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             failed_records=self._failed_records,
             dead_letters=self._dead_letters,
             topics=self._topics,
+            plain_topics=PlainTopics(self._pipeline.forms, self._storage, cluster_of(producer), self._steps),
             # With transactions, halting is unnecessary, because the transaction aborts instead. With a source
             # that drains, halting would lose the later records.
             halts_at_refusal=is_strict and not self.is_exactly_once and not self._needs_drain,

@@ -23,6 +23,7 @@ from ottla.connect.core.submitted_records import OnDurable, Submitted, Submitted
 from ottla.connect.tasks.dead_letters import DeadLetters, position_in
 from ottla.connect.tasks.failed_records import FailedRecords, location_in_source
 from ottla.connect.tasks.pipeline import Encoded, Pipeline, Stage, StageError
+from ottla.connect.tasks.source.plain_topics import PlainTopics
 from ottla.connect.tasks.source.sender_topics import SenderTopics
 from ottla.connect.tasks.steps import PendingOperations
 from ottla.connect.tasks.topic_creation import TopicCreation
@@ -56,6 +57,7 @@ class Parts(NamedTuple):
     failed_records: FailedRecords
     dead_letters: DeadLetters
     topics: TopicCreation
+    plain_topics: PlainTopics
     halts_at_refusal: bool
     """Whether to stop writing to a partition once a broker rejects a record. The task then fails."""
 
@@ -305,8 +307,10 @@ class SourceWriter:
         while True:
             await asyncio.sleep(_WATCH_INTERVAL_S)
             self._sender_topics.check_deletions()
-            for topic, (known_id, known_count) in self._known_topics.items():
+            for topic, (known_id, known_count) in list(self._known_topics.items()):
                 topic_id, count = self._shape_of(topic)
+                if count and topic_id != known_id:
+                    await self._parts.plain_topics.on_recreated(topic)
                 if count >= known_count:
                     self._known_topics[topic] = topic_id, count
                 elif count and topic_id != known_id:
@@ -331,6 +335,7 @@ class SourceWriter:
 
         encode = self._pipeline.encode
         append = self._producer.buffer.appender.append
+        plain_topics = self._parts.plain_topics
         first = self._taken_count
         self._taken_count = self._taken_count + len(taken)
 
@@ -355,7 +360,8 @@ class SourceWriter:
                 outgoing.encoded = encoded = await self._with_partition(outgoing, record.partition_key)
 
             try:
-                batch = append(*encoded)
+                is_cleared = not plain_topics.is_needed or plain_topics.clears(encoded[0])
+                batch = append(*encoded) if is_cleared else None
             except (TypeError, ValueError):  # `_append` reports the error
                 batch = None
             if batch is None:
@@ -420,6 +426,7 @@ class SourceWriter:
         try:
             if topic not in self._known_topics:
                 await self._find(topic, is_from_sender=outgoing.is_topic_from_sender)
+            self._parts.plain_topics.check(topic)
             await self._producer.buffer.wait_and_append(
                 topic, value, key, headers, partition, timestamp_ms, outgoing
             )
@@ -432,6 +439,7 @@ class SourceWriter:
         if is_from_sender:
             await self._sender_topics.wait_for(topic)
         await self._steps.call_kafka(f"the topic {topic}", partial(self._producer.partitions_for, topic))
+        await self._parts.plain_topics.prepare(topic)
         self._known_topics[topic] = self._shape_of(topic)
 
     def _shape_of(self, topic: str) -> tuple[bytes | None, int]:

@@ -124,6 +124,14 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     def accepts_replays(self) -> bool:
         return True
 
+    @property
+    def uses_key(self) -> bool:
+        return self.pk_mode == "record_key"
+
+    @property
+    def applies_type_headers(self) -> bool:
+        return True
+
     def unused_settings(self) -> list[str]:
         return self.address().unused_options
 

@@ -1,0 +1,47 @@
+"""Which JSON values a logical type can describe. A header's type doesn't apply to any other value."""
+
+import re
+from collections.abc import Callable
+from decimal import Decimal
+from typing import Final, NamedTuple
+
+from ottla.connect.values.logical_types import meaning
+
+
+class Fit(NamedTuple):
+    """The values that fit a type."""
+
+    classes: frozenset[type]
+    """The classes whose values all fit."""
+    fits_text: Callable[[str], object] | None = None
+    """Tests a string, if only some strings fit."""
+
+
+_NUMBERS: Final = frozenset({int, float, Decimal})
+_TEXT: Final = Fit(frozenset({str}))
+_INTEGER: Final = Fit(frozenset({int}))
+_is_base64: Final = re.compile(r"(?=(?:....)++\Z)[A-Za-z0-9+/]++={0,2}").fullmatch
+_is_number: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:E[+-][0-9]+)?").fullmatch
+_is_uuid: Final = re.compile(r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}").fullmatch
+_BY_FAMILY: Final = {
+    **dict.fromkeys(("int8", "int16", "int32", "int64", "year"), _INTEGER),
+    **dict.fromkeys(("float32", "float64"), Fit(_NUMBERS, {"NaN", "Infinity", "-Infinity"}.__contains__)),
+    **dict.fromkeys(("string", "json", "bytes", "bits", "period"), _TEXT),
+    **dict.fromkeys(("struct", "point"), Fit(frozenset({dict}))),
+    "boolean": Fit(frozenset({bool})),
+    "decimal": Fit(_NUMBERS | {dict}, _is_number),
+    "duration": Fit(frozenset({str, dict})),
+    "uuid": Fit(frozenset(), _is_uuid),
+    "array": Fit(frozenset({list})),
+    "map": Fit(frozenset({dict, list})),
+}
+
+
+def fit_of(logical: str) -> Fit:
+    """Return the values that fit a type, in its encoded form or in the plain form."""
+    field = meaning(logical)
+    if field.unit_ns:
+        return Fit(frozenset({int, str}))
+    if field.scale is not None:
+        return Fit(_NUMBERS, _is_base64)
+    return _TEXT if field.is_temporal else _BY_FAMILY.get(field.family, Fit(frozenset()))

@@ -1,0 +1,123 @@
+"""Tests that a sink applies a record's type headers, and that outdated ones do no harm."""
+
+from datetime import date
+from decimal import Decimal
+
+import pytest
+
+from ottla.client import ConsumerRecord
+from ottla.connect import DATE_SCHEMA, Schema, SourceRecord, Type, decimal_schema
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS
+from ottla.connect.tasks.pipeline import Pipeline, StageError
+from tests.connect.tasks.running import Collector, Lines, configured, worker_config
+
+WORKER = worker_config(keys=PLAIN_CONVERTERS | {"header.converter": "SimpleHeaderConverter"})
+JSON = {
+    f"{part}.{name}": text
+    for part in ("key", "value")
+    for name, text in {"converter": "JsonConverter", "converter.schemas.enable": "false"}.items()
+}
+ROW = Schema(Type.STRUCT, fields={"weight": decimal_schema(2), "born": DATE_SCHEMA})
+ANA = {"value": {"weight": Decimal("61.50"), "born": date(1980, 5, 17)}, "value_schema": ROW}
+
+
+class Exact(Collector):
+    needs_exact_numbers = True
+
+
+class Keyless(Collector):
+    uses_key = False
+
+
+def written(settings=None, **fields):
+    pipeline = Pipeline(configured(Lines(), settings), WORKER)
+    encoded = pipeline.encode(SourceRecord(topic="t", **{"value": None, **fields}))
+    topic, value, key, headers, _, _ = encoded
+    return ConsumerRecord(topic, 0, 0, 0, key, value, tuple(headers))
+
+
+def received(raw, settings=None, sink=Collector):
+    return Pipeline(configured(sink(), settings), WORKER).decode(raw)
+
+
+def types_of(record):
+    return {header.key: header.value for header in record.headers}
+
+
+@pytest.mark.parametrize(
+    "key", ["007", "7", "null", '"A-1"', '{"id":7}', "[1]", "\x01", 7, -2.5, True, {"id": "007"}, None]
+)
+def test_a_sink_gets_the_key_that_the_source_had(key):
+    assert repr(received(written(key=key)).key) == repr(key)
+
+
+@pytest.mark.parametrize("source", [None, JSON])
+def test_a_key_with_a_logical_type_arrives_in_the_plain_form(source):
+    assert received(written(source, key=date(1980, 5, 17), key_schema=DATE_SCHEMA)).key == "1980-05-17"
+    assert received(written(source, key=Decimal("6.15"), key_schema=decimal_schema(2))).key == 6.15
+
+
+@pytest.mark.parametrize("payload", ["007", "1e3", "7.50", "null", '"on"', "", " 7", "{broken"])
+def test_a_value_of_bytes_is_not_parsed_as_a_number_or_a_string(payload):
+    assert received(written(value=payload.encode())).value == payload
+
+
+def test_a_value_of_bytes_has_fields_if_it_holds_a_json_object_and_else_stays_binary():
+    assert received(written(value=b'{"bpm": 72}')).value == {"bpm": 72}
+    assert received(written(value=b"\x00\xff")).value == b"\x00\xff"
+
+
+@pytest.mark.parametrize("source", [None, JSON])
+@pytest.mark.parametrize("reader", [None, JSON])
+def test_a_sink_gets_the_plain_form_whichever_converter_wrote_the_row(source, reader):
+    raw = written(source, **ANA)
+    assert repr(received(raw, reader).value["weight"]) == "61.5"
+
+    record = received(raw, reader, Exact)
+    assert (str(record.value["weight"]), record.value["born"]) == ("61.50", "1980-05-17")
+    assert types_of(record) == {"__ottla.value.types": "weight=decimal&born=date-text"}
+
+
+@pytest.mark.parametrize("key", [b"12", b"007", b"A-1"])
+@pytest.mark.parametrize("old", [{"key": 7}, {"key": date(1980, 5, 17), "key_schema": DATE_SCHEMA}])
+def test_the_header_of_an_earlier_key_does_not_apply_to_a_new_one(old, key):
+    record = received(written(**old)._replace(key=key))
+    assert (record.key, record.headers) == (key.decode(), ())
+
+
+@pytest.mark.parametrize(("data", "value"), [(b'"1234"', "1234"), (b"72", 72), (b'{"a":1}', {"a": 1})])
+@pytest.mark.parametrize("old", [{"value": b"007"}, ANA])
+def test_the_header_of_an_earlier_value_does_not_change_a_new_one(old, data, value):
+    assert received(written(**old)._replace(value=data)).value == value
+
+
+def test_a_replaced_field_only_keeps_a_type_that_it_fits():
+    record = received(written(**ANA)._replace(value=b'{"weight":"1234","born":3789}'))
+    assert record.value == {"weight": "1234", "born": 3789}
+    assert types_of(record) == {"__ottla.value.types": "weight=decimal"}
+
+
+def test_a_string_that_could_be_base64_or_a_number_needs_a_named_converter():
+    raw = written(JSON, **ANA)
+    assert received(raw._replace(value=b'{"weight":"12.34"}')).value == {"weight": "12.34"}
+
+    ambiguous = written(JSON, **ANA | {"value": ANA["value"] | {"weight": Decimal("-26588.24")}})
+    assert b'"1234"' in ambiguous.value
+    with pytest.raises(StageError, match=r"Field weight: .* value.converter=JsonConverter"):
+        received(ambiguous)
+    assert received(ambiguous, JSON).value["weight"] == -26588.24
+
+
+BINARY_KEY = ConsumerRecord("t", 0, 0, 0, (7).to_bytes(8), b'{"id":7}')
+
+
+@pytest.mark.parametrize("reader", [None, JSON])
+def test_a_key_that_nothing_uses_is_not_decoded(reader):
+    assert received(BINARY_KEY, reader, Keyless).key is None
+    with pytest.raises(StageError, match="KEY_CONVERTER"):
+        received(BINARY_KEY, reader)
+
+
+def test_a_transformation_of_the_user_gets_the_key():
+    settings = {"transforms": "a", "transforms.a.type": "task_plugins.upper"}
+    assert received(written(key="k", value="v"), settings, Keyless).key == "k"
