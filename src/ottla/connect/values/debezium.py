@@ -11,11 +11,14 @@ DEFAULT_ROUTE_COLUMN: Final = "aggregatetype"
 PLACEHOLDER: Final = "__debezium_unavailable_value"
 EPOCH: Final = datetime(1970, 1, 1)  # noqa: DTZ001  # for columns without a time zone
 ENVELOPE: Final = frozenset(("op", "source", "before", "after"))
-INFINITE_DATES: Final = {2**31 - 1: "infinity", -(2**31): "-infinity"}
-INFINITE_TIMESTAMPS: Final = {
-    **dict.fromkeys((2**63 - 1, 9223372036825200000), "infinity"),
-    **dict.fromkeys((-(2**63), -9223372036832400000), "-infinity"),
+INFINITIES: Final = {
+    "date": {2**31 - 1: "infinity", -(2**31): "-infinity"},
+    "timestamp-ms": {9223372036825200000: "infinity", -9223372036832400000: "-infinity"},
+    "timestamp-us": {2**63 - 1: "infinity", -(2**63): "-infinity"},
 }
+"""The numbers that stand for PostgreSQL's infinite values, by logical type."""
+INFINITE_DATES: Final = INFINITIES["date"]
+INFINITE_TIMESTAMPS: Final = INFINITIES["timestamp-ms"] | INFINITIES["timestamp-us"]
 NOT_FINITE: Final = {"NaN": "NAN", "Infinity": "POSITIVE_INFINITY", "-Infinity": "NEGATIVE_INFINITY"}
 """Maps PostgreSQL's spelling of each non-finite decimal to Debezium's spelling."""
 

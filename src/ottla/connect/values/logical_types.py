@@ -37,37 +37,44 @@ from ottla.java.double import short_float32
 Convert = Callable[[Any], Any]
 MICRO_INSTANT: Final = Schema(Type.INT64, name="ottla.time.MicroInstant", version=1)
 NANO_INSTANT: Final = Schema(Type.INT64, name="ottla.time.NanoInstant", version=1)
-BITS: Final = Schema(Type.BYTES, name="io.debezium.data.Bits", version=1)
+DEBEZIUM_SCHEMAS: Final = {
+    logical: Schema(kind, name=f"io.debezium.{name}", version=1)
+    for logical, kind, name in (
+        ("date", Type.INT32, "time.Date"),
+        ("time-ms", Type.INT32, "time.Time"),
+        ("time-us", Type.INT64, "time.MicroTime"),
+        ("time-ns", Type.INT64, "time.NanoTime"),
+        ("timestamp-ms", Type.INT64, "time.Timestamp"),
+        ("timestamp-us", Type.INT64, "time.MicroTimestamp"),
+        ("timestamp-ns", Type.INT64, "time.NanoTimestamp"),
+        ("zoned", Type.STRING, "time.ZonedTimestamp"),
+        ("zonedtime", Type.STRING, "time.ZonedTime"),
+        ("date-iso", Type.STRING, "time.IsoDate"),
+        ("time-iso", Type.STRING, "time.IsoTime"),
+        ("timestamp-iso", Type.STRING, "time.IsoTimestamp"),
+        ("year", Type.INT32, "time.Year"),
+        ("period", Type.STRING, "time.Interval"),
+        ("duration-us", Type.INT64, "time.MicroDuration"),
+        ("duration-ns", Type.INT64, "time.NanoDuration"),
+        ("decimal", Type.STRUCT, "data.VariableScaleDecimal"),
+        ("json", Type.STRING, "data.Json"),
+        ("uuid", Type.STRING, "data.Uuid"),
+        ("point", Type.STRUCT, "data.geometry.Point"),
+        ("bits", Type.BYTES, "data.Bits"),
+    )
+}
+"""Debezium's schema for each logical type. Capture adds a struct's fields."""
+BITS: Final = DEBEZIUM_SCHEMAS["bits"]
 _BY_SCHEMA_NAME: Final[dict[str | None, str]] = {
     DATE_SCHEMA.name: "date",
     TIME_SCHEMA.name: "time-ms",
     TIMESTAMP_SCHEMA.name: "instant-ms",
     MICRO_INSTANT.name: "instant-us",
     NANO_INSTANT.name: "instant-ns",
-    BITS.name: "bits",
     ISO_SCHEMAS["date"].name: "date-text",
     ISO_SCHEMAS["time"].name: "time-text",
     ISO_SCHEMAS["date-time"].name: "timestamp-text",
-    "io.debezium.time.Date": "date",
-    "io.debezium.time.Time": "time-ms",
-    "io.debezium.time.MicroTime": "time-us",
-    "io.debezium.time.NanoTime": "time-ns",
-    "io.debezium.time.Timestamp": "timestamp-ms",
-    "io.debezium.time.MicroTimestamp": "timestamp-us",
-    "io.debezium.time.NanoTimestamp": "timestamp-ns",
-    "io.debezium.time.ZonedTimestamp": "zoned",
-    "io.debezium.time.ZonedTime": "zonedtime",
-    "io.debezium.time.IsoDate": "date-iso",
-    "io.debezium.time.IsoTime": "time-iso",
-    "io.debezium.time.IsoTimestamp": "timestamp-iso",
-    "io.debezium.time.Year": "year",
-    "io.debezium.time.Interval": "period",
-    "io.debezium.time.MicroDuration": "duration-us",
-    "io.debezium.time.NanoDuration": "duration-ns",
-    "io.debezium.data.VariableScaleDecimal": "decimal",
-    "io.debezium.data.Json": "json",
-    "io.debezium.data.Uuid": "uuid",
-    "io.debezium.data.geometry.Point": "point",
+    **{schema.name: logical for logical, schema in DEBEZIUM_SCHEMAS.items()},
     "org.apache.avro.time-micros": "time-us",
     "org.apache.avro.timestamp-micros": "instant-us",
     "org.apache.avro.timestamp-nanos": "instant-ns",

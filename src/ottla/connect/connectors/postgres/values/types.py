@@ -13,7 +13,8 @@ import msgspec
 
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
 from ottla.connect.connectors.postgres.values import text_format
-from ottla.connect.values.debezium import EPOCH, NOT_FINITE, time_of_day
+from ottla.connect.values.debezium import EPOCH, INFINITIES, NOT_FINITE, time_of_day
+from ottla.connect.values.logical_types import BITS, DEBEZIUM_SCHEMAS, meaning
 
 
 class PgType(NamedTuple):
@@ -51,19 +52,21 @@ def _point(text: str) -> dict[str, Any]:
     return {"x": x, "y": y, "wkb": struct.pack("<BIdd", 1, 1, x, y), "srid": None}
 
 
-def _or_infinite(decode: Callable[[str], int], highest: int, lowest: int) -> Callable[[str], int]:
-    def decode_or_infinite(text: str) -> int:
-        if text[-1] != "y":  # neither "infinity" nor "-infinity"
-            return decode(text)
-        return lowest if text[0] == "-" else highest
+def _counted(logical: str, parse: Callable[[str], int], zero: str, *, parsed_as: str) -> Codec:
+    """Return the codec for a type that counts a unit of time. `parse` counts the unit of `parsed_as`."""
+    divisor = (meaning(logical).unit_ns or 1) // (meaning(parsed_as).unit_ns or 1)
+    infinities = {text: number for number, text in INFINITIES.get(logical, {}).items()}
 
-    return decode_or_infinite
+    def count(text: str) -> int:
+        return infinities[text] if text in infinities else parse(text) // divisor
+
+    return Codec(DEBEZIUM_SCHEMAS[logical], count if infinities or divisor > 1 else parse, zero)
 
 
 _STRING = Schema(Type.STRING)
 _DOUBLE = Schema(Type.FLOAT64)
 _BYTES = Schema(Type.BYTES)
-_JSON: Final = named(Type.STRING, "data.Json")
+_JSON: Final = DEBEZIUM_SCHEMAS["json"]
 _BOOLEAN: Final = Codec(Schema(Type.BOOLEAN), {"t", "true", "1"}.__contains__, "f")
 _POINT_FIELDS: Final = {
     "x": _DOUBLE,
@@ -71,9 +74,8 @@ _POINT_FIELDS: Final = {
     "wkb": _BYTES.as_optional(),
     "srid": Schema(Type.INT32, optional=True),
 }
-_VARIABLE_DECIMAL: Final = named(
-    Type.STRUCT,
-    "data.VariableScaleDecimal",
+_VARIABLE_DECIMAL: Final = replace(
+    DEBEZIUM_SCHEMAS["decimal"],
     doc="Variable scaled decimal",
     fields={"scale": Schema(Type.INT32), "value": _BYTES},
 )
@@ -95,10 +97,10 @@ _FIXED: Final = {
     "xml": Codec(named(Type.STRING, "data.Xml")),
     "ltree": Codec(named(Type.STRING, "data.Ltree")),
     "tsvector": Codec(named(Type.STRING, "data.Tsvector")),
-    "uuid": Codec(named(Type.STRING, "data.Uuid"), str, "00000000-0000-0000-0000-000000000000"),
-    "timetz": Codec(named(Type.STRING, "time.ZonedTime"), text_format.to_iso_zoned_time, "00:00:00+00"),
+    "uuid": Codec(DEBEZIUM_SCHEMAS["uuid"], str, "00000000-0000-0000-0000-000000000000"),
+    "timetz": Codec(DEBEZIUM_SCHEMAS["zonedtime"], text_format.to_iso_zoned_time, "00:00:00+00"),
     "point": Codec(
-        named(Type.STRUCT, "data.geometry.Point", doc="Geometry (POINT)", fields=_POINT_FIELDS),
+        replace(DEBEZIUM_SCHEMAS["point"], doc="Geometry (POINT)", fields=_POINT_FIELDS),
         _point,
         "(0,0)",
     ),
@@ -193,9 +195,7 @@ class Codecs:
     def _date(self) -> Codec:
         if self.times == "connect":
             return Codec(DATE_SCHEMA, date.fromisoformat, "1970-01-01")
-        return Codec(
-            named(Type.INT32, "time.Date"), _or_infinite(text_format.days, 2**31 - 1, -(2**31)), "1970-01-01"
-        )
+        return _counted("date", text_format.days, "1970-01-01", parsed_as="date")
 
     def _time(self, digits: int) -> Codec:
         if self.times == "connect":
@@ -204,11 +204,8 @@ class Codecs:
                 lambda text: time_of_day(timedelta.resolution * text_format.parse_time_us(text)),
                 "0",
             )
-        if self.times == "adaptive" and digits <= 3:
-            return Codec(
-                named(Type.INT32, "time.Time"), lambda text: text_format.parse_time_us(text) // 1000, "0"
-            )
-        return Codec(named(Type.INT64, "time.MicroTime"), text_format.parse_time_us, "0")
+        logical = "time-ms" if self.times == "adaptive" and digits <= 3 else "time-us"
+        return _counted(logical, text_format.parse_time_us, "0", parsed_as="time-us")
 
     def _timestamp(self, digits: int) -> Codec:
         epoch = EPOCH.replace(tzinfo=UTC)
@@ -216,20 +213,14 @@ class Codecs:
         micros = text_format.parse_timestamp_us
         if self.times == "connect":
             return Codec(TIMESTAMP_SCHEMA, lambda text: epoch + timedelta.resolution * micros(text), zero)
-        if digits <= 3:
-            millis = _or_infinite(
-                lambda text: micros(text) // 1000, 9223372036825200000, -9223372036832400000
-            )
-            return Codec(named(Type.INT64, "time.Timestamp"), millis, zero)
-        return Codec(
-            named(Type.INT64, "time.MicroTimestamp"), _or_infinite(micros, 2**63 - 1, -(2**63)), zero
-        )
+        logical = "timestamp-ms" if digits <= 3 else "timestamp-us"
+        return _counted(logical, micros, zero, parsed_as="timestamp-us")
 
     def _interval(self) -> Codec:
         if self.intervals == "string":
-            return Codec(named(Type.STRING, "time.Interval"), text_format.to_iso_duration, "PT0S")
+            return Codec(DEBEZIUM_SCHEMAS["period"], text_format.to_iso_duration, "PT0S")
         decode = text_format.parse_interval_us if self.intervals else _exact_interval_us
-        return Codec(named(Type.INT64, "time.MicroDuration"), decode, "PT0S")
+        return Codec(DEBEZIUM_SCHEMAS["duration-us"], decode, "PT0S")
 
     def _hstore(self) -> Codec:
         if self.hstores == "map":
@@ -249,12 +240,12 @@ def _exact_interval_us(text: str) -> int:
 
 
 def _zoned_timestamp(digits: int) -> Codec:
-    schema = named(Type.STRING, "time.ZonedTimestamp")
+    schema = DEBEZIUM_SCHEMAS["zoned"]
     return Codec(schema, lambda text: text_format.to_iso_zoned_timestamp(text, digits), f"{EPOCH}+00")
 
 
 def _bits(length: int) -> Codec:
     if length == 1:
         return _BOOLEAN
-    schema = named(Type.BYTES, "data.Bits", parameters={"length": str(length if length > 0 else 2**31 - 1)})
+    schema = replace(BITS, parameters={"length": str(length if length > 0 else 2**31 - 1)})
     return Codec(schema, lambda text: int(text or "0", 2).to_bytes((len(text) + 7) // 8, "little"))
