@@ -9,13 +9,24 @@ from typing import Any
 import pytest
 
 from ottla.config.settings import definitions
-from ottla.connect import ConfigException, DataError, Header, Predicate, SinkRecord, converters, transforms
+from ottla.connect import (
+    TIME_SCHEMA,
+    ConfigException,
+    DataError,
+    Header,
+    Predicate,
+    SinkRecord,
+    converters,
+    transforms,
+)
 from ottla.connect.converters import simple_header_converter
+from ottla.connect.converters.simple_header_converter import _temporal_text
 from ottla.connect.transforms import cast, flatten, insert_header
 from ottla.connect.transforms.shared.hidden_fields import HidesFields
 from ottla.connect.values import hash_map
 from ottla.connect.values.nulls import field_value
 from ottla.connect.values.parse_string import parse_string
+from ottla.connect.values.times import DAY_MS, timestamp_at, to_ms
 from ottla.java.double import exact_float32
 from tests.support.oracle.apache_kafka import PREVIOUS, run_tool
 from tests.support.oracle.connect_cases import HEADER, Cases, Json
@@ -59,6 +70,15 @@ def without_our_safeguards(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(module, "field_value", partial(field_value, replaces=True))
     for module in (insert_header, simple_header_converter):
         monkeypatch.setattr(module, "parse_header_value", parse_string)
+    monkeypatch.setattr(simple_header_converter, "_temporal_text", temporal_text_by_number)
+
+
+def temporal_text_by_number(schema: Any, value: Any) -> str:
+    """Choose between a time, a date and a timestamp as Java does, and then format it as we do."""
+    moment = timestamp_at(number := to_ms(value))
+    if 0 <= number < DAY_MS:
+        return _temporal_text(TIME_SCHEMA, moment.time())
+    return _temporal_text(schema, value if number % DAY_MS else moment.date())
 
 
 def create(settings: Json) -> Any:

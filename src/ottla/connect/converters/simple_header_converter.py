@@ -1,18 +1,18 @@
 """The default header converter."""
 
 from contextlib import suppress
-from datetime import date, time
+from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, Final
 
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import DataError
-from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.schema import TIME_SCHEMA, Schema, Type
 from ottla.connect.values.invalid_value import TOO_DEEP, InvalidValue
 from ottla.connect.values.nulls import field_value
 from ottla.connect.values.parse_string import Typed, parse_string
 from ottla.connect.values.python_types import simplify_value
-from ottla.connect.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.connect.values.times import timestamp_at, to_ms
 from ottla.connect.values.to_string import to_string
 
 _STRING: Final = Schema(Type.STRING)
@@ -65,7 +65,7 @@ def format_header_value(schema: Schema | None, value: Any, is_embedded: bool = F
     if type(value) is dict:
         return f"{{{','.join(_entry_texts(schema, value))}}}"
     if isinstance(value, date | time):
-        return _iso_text(to_ms(value))
+        return _temporal_text(schema, value)
     if value is None or type(value) in (bool, int, float) or isinstance(value, Decimal):
         return to_string(schema, value)
     return format_header_value(schema, simplify_value(value), is_embedded)
@@ -85,10 +85,14 @@ def _entry_texts(schema: Schema | None, value: dict[Any, Any]) -> list[str]:
     ]
 
 
-def _iso_text(wall_ms: int) -> str:
-    day, _, clock = (
-        timestamp_at(wall_ms).isoformat(timespec="milliseconds").removesuffix("+00:00").partition("T")
-    )
-    if 0 <= wall_ms < DAY_MS:
-        return f"{clock}Z"
-    return f"{day}T{clock}Z" if wall_ms % DAY_MS else day
+def _temporal_text(schema: Schema | None, value: date | time) -> str:
+    """Format a value by its class. Java goes by its number, and writes an instant at midnight as a date."""
+    if not isinstance(value, datetime | time):
+        return value.isoformat()
+    if isinstance(value, datetime) and value.tzinfo is not None:
+        value = timestamp_at(to_ms(value))
+    elif schema is not None and schema.name == TIME_SCHEMA.name:
+        return f"{timestamp_at(to_ms(value)).time().isoformat('milliseconds')}Z"  # Java's mark for a Time
+
+    precision = "microseconds" if value.microsecond % 1000 else "milliseconds"
+    return value.isoformat(timespec=precision).replace("+00:00", "Z")

@@ -148,6 +148,8 @@ class TimestampConverter(KeyOrValue, ReadsFields):
         return moment if is_instant else moment.replace(tzinfo=None)
 
     def _to_ms(self, value: Any) -> int:
+        if isinstance(value, datetime) and value.tzinfo is None:
+            return to_ms(value.replace(tzinfo=UTC))
         if isinstance(value, date | time):
             return to_ms(value)
         if value.__class__ is int:

@@ -1,7 +1,7 @@
 """Formats values the way Java's `toString` does, such as `Struct{bed=7,bpm=61}`."""
 
 from base64 import b64encode
-from datetime import date, time
+from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any
 
@@ -14,7 +14,7 @@ from ottla.java.double import format_double, short_float32
 
 
 def to_string(schema: Schema | None, value: Any) -> str:
-    """Format a value as Java would, with times in UTC and bytes in Base64. Raises DataError."""
+    """Format a value as Java would, with instants in UTC and bytes in Base64. Raises DataError."""
     try:
         return _text(schema, value)
     except RecursionError:
@@ -52,7 +52,10 @@ def _scalar_text(schema: Schema | None, value: Any) -> str:
         case bytes():
             return b64encode(value).decode()
         case date() | time():
-            moment = timestamp_at(to_ms(value))
+            if isinstance(value, datetime) and value.tzinfo is None:
+                moment, zone = value, ""
+            else:
+                moment, zone = timestamp_at(to_ms(value)), " UTC"
             # `ctime` always uses English names.
-            return f"{moment.ctime()[:7]} {moment.day:02} {moment:%H:%M:%S} UTC {moment.year}"
+            return f"{moment.ctime()[:7]} {moment.day:02} {moment:%H:%M:%S}{zone} {moment.year}"
     return _text(schema, simplify_value(value))

@@ -3,7 +3,6 @@
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import date, time
 from decimal import Decimal
 from functools import partial
 from typing import Any, Final
@@ -18,7 +17,7 @@ from ottla.connect.values.invalid_value import (
 from ottla.connect.values.nulls import absent_defaults, for_null
 from ottla.connect.values.numbers import BITS, FLOATS, decimal_to_bytes, to_float
 from ottla.connect.values.python_types import as_dict, simplify_value
-from ottla.connect.values.times import DAY_MS, to_ms
+from ottla.connect.values.times import temporal_to_number
 
 Check = Callable[[Any], Any]
 _CLASSES: Final[dict[Type, type]] = {
@@ -28,7 +27,6 @@ _CLASSES: Final[dict[Type, type]] = {
     Type.ARRAY: list,
 }
 _TEMPORAL: Final = (DATE_SCHEMA.name, TIME_SCHEMA.name, TIMESTAMP_SCHEMA.name)
-_TEMPORAL_CLASSES: Final = (date, time)
 LOGICAL_NAMES: Final = (DECIMAL_NAME, *_TEMPORAL)
 """The names of Connect's own logical types, whose values are Python objects instead of numbers or bytes."""
 
@@ -166,20 +164,3 @@ def _integer_check(kind: Type) -> Check:
         raise InvalidValue(f"The number is too large for {kind}.")
 
     return check_integer
-
-
-def temporal_to_number(schema: Schema, value: Any) -> int:
-    """Return the number that stores a Date, Time or Timestamp. Raises DataError."""
-    if not isinstance(value, _TEMPORAL_CLASSES):
-        raise invalid_type_error(str(schema.name).rpartition(".")[2], value)
-
-    wall_ms = to_ms(value)
-    if schema.name == DATE_SCHEMA.name:
-        if wall_ms % DAY_MS:
-            raise InvalidValue(
-                "Kafka Connect Date type should not have any time fields set to non-zero values."
-            )
-        return wall_ms // DAY_MS
-    if schema.name == TIME_SCHEMA.name and not 0 <= wall_ms < DAY_MS:
-        raise InvalidValue("Kafka Connect Time type should not have any date fields set to non-zero values.")
-    return wall_ms

@@ -1,15 +1,13 @@
 """Converts Avro data read by `PlainAvro`, as well as field defaults, to Connect values."""
 
 from collections.abc import Mapping
-from functools import partial
 from typing import Any
 
 from ottla.client.schemas.avro_plain import label_of
-from ottla.connect.converters.registered.avro_scalars import Convert, logical_value, scalar_writer
+from ottla.connect.converters.registered.avro_scalars import Convert, logical_reader, scalar_writer
 from ottla.connect.converters.registered.avro_schemas import (
     field_name,
     is_map_of_entries,
-    logical_schema,
     members_of,
 )
 from ottla.connect.values.invalid_value import InvalidValue
@@ -47,8 +45,7 @@ class DatumReaders:
             case "map":
                 read = self.reader_of(type_.inner[0])
                 return lambda datum: {key: read(item) for key, item in datum.items()}
-        logical = logical_schema(type_)
-        return _unchanged if logical is None else partial(logical_value, logical=logical)
+        return logical_reader(type_) or _unchanged
 
     def default_of(self, field: Field) -> Any:
         """Return a field's default as a Connect value, or None if Connect can't represent it."""

@@ -1,14 +1,20 @@
-"""Converts primitives, enums, fixed values and logical types between Connect and Avro."""
+"""Converts primitives, enums, fixed values and logical types between Connect and Avro.
+
+Avro stores decimals, dates and times exactly as Connect does, so the value model converts them.
+"""
 
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import date, time
 from decimal import Decimal
+from functools import partial
 from io import BytesIO
 from typing import Any, Final
 
-from fastavro import schemaless_reader, schemaless_writer
+from fastavro import schemaless_writer
 
-from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, Schema, decimal_schema
+from ottla.client.schemas.avro_logical import as_object
+from ottla.connect.api.schema import DECIMAL_NAME, Schema, decimal_schema
 from ottla.connect.converters.registered.avro_schemas import (
     BIG_DECIMAL,
     logical_schema,
@@ -23,7 +29,7 @@ from ottla.connect.values.numbers import (
     scale_of,
 )
 from ottla.connect.values.python_types import simplify_value
-from ottla.connect.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.connect.values.times import temporal_from_number, temporal_to_number
 from ottla.connect.values.validation import LOGICAL_NAMES, Validators
 from ottla.schemas.avro.types import Type
 from ottla.schemas.avro.values import is_scalar_of
@@ -41,12 +47,6 @@ _UNCHANGED_CLASSES: Final = {
 }
 """For each Avro kind, the Python class whose values need no conversion. Integers must also be in range."""
 _INTEGER_LIMITS: Final = {"int": 2**31, "long": 2**63}
-_BIG_DECIMAL: Final[Any] = {
-    "type": "record",
-    "name": "BigDecimal",
-    "fields": [{"name": "unscaled", "type": "bytes"}, {"name": "scale", "type": "int"}],
-}
-"""The record that is encoded inside a `big-decimal`'s bytes."""
 
 
 def type_mismatch_error(value: Any, type_: Type) -> InvalidValue:
@@ -107,34 +107,32 @@ def _float_datum(value: float | str, type_: Type) -> float:
         raise InvalidValue(f"The number is too large for Avro's {type_}.") from None
 
 
-def _big_decimal_value(datum: bytes) -> str:
-    try:
-        parts: Any = schemaless_reader(BytesIO(datum), _BIG_DECIMAL, None)
-    except (EOFError, IndexError, ValueError, OverflowError):
-        raise InvalidValue("Invalid bytes for big-decimal field") from None
-    return format_decimal(decimal_from_bytes(parts["unscaled"], decimal_schema(parts["scale"])))
+def _big_decimal_value(type_: Type, datum: bytes) -> str:
+    with suppress(EOFError, IndexError, ValueError, ArithmeticError):
+        if isinstance(number := as_object(datum, type_), Decimal):
+            return format_decimal(number)
+    raise InvalidValue("Invalid bytes for big-decimal field")
 
 
 def _big_decimal_datum(digits: str) -> bytes:
     if (number := parse_decimal(digits)) is None:
         raise InvalidValue("Avro's big-decimal needs a number.")
     scale = scale_of(number)
-    parts = {"unscaled": decimal_to_bytes(number, decimal_schema(scale)), "scale": scale}
-    schemaless_writer(output := BytesIO(), _BIG_DECIMAL, parts)
+    output = BytesIO()
+    schemaless_writer(output, "bytes", decimal_to_bytes(number, decimal_schema(scale)))
+    schemaless_writer(output, "int", scale)
     return output.getvalue()
 
 
-def logical_value(datum: Any, logical: Schema) -> Any:
-    """Convert a datum with a logical type to a Connect value."""
+def logical_reader(type_: Type) -> Convert | None:
+    """Return the function that converts a logical type's datum to a Connect value, if the two differ."""
+    if (logical := logical_schema(type_)) is None:
+        return None
     if logical is BIG_DECIMAL:
-        return _big_decimal_value(datum)
+        return partial(_big_decimal_value, type_)
     if logical.name == DECIMAL_NAME:
-        return decimal_from_bytes(datum, logical)
-    if logical is DATE_SCHEMA:
-        return timestamp_at(datum * DAY_MS).date()
-    if logical is TIME_SCHEMA and not 0 <= datum < DAY_MS:
-        raise InvalidValue("The time is not within a day.")
-    return timestamp_at(datum).time() if logical is TIME_SCHEMA else timestamp_at(datum)
+        return partial(decimal_from_bytes, schema=logical)
+    return partial(temporal_from_number, logical)
 
 
 def _logical_datum(value: Decimal | date | time | str, type_: Type, logical: Schema | None) -> Any:
@@ -149,4 +147,4 @@ def _logical_datum(value: Decimal | date | time | str, type_: Type, logical: Sch
     if isinstance(value, Decimal):
         data = decimal_to_bytes(value, logical)
         return data.rjust(type_.attributes.get("size", 0), b"\xff" if value < 0 else b"\0")
-    return to_ms(value) // DAY_MS if logical is DATE_SCHEMA else to_ms(value)
+    return temporal_to_number(logical, value)

@@ -1,4 +1,4 @@
-"""Parses times strictly, with `SimpleDateFormat` patterns. A time without a zone is in UTC."""
+"""Parses times strictly, with `SimpleDateFormat` patterns. A time without a zone is counted as it reads."""
 
 import re
 from collections.abc import Sequence
@@ -136,7 +136,7 @@ class DateParser:
         for letter in "dDwWFuMyY":
             if letter in found and NUMBERS[letter](day) != found[letter]:
                 raise ValueError(f"The {_RANGES[letter][0]} doesn't fit the rest of the date.")
-        return to_ms(day) + _time_ms(found) - found.get("z", 0) * 60_000
+        return to_ms(day.date()) + _time_ms(found) - found.get("z", 0) * 60_000
 
     def _advice(self, text: str) -> str:
         if not text.strip():
