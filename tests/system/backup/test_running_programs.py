@@ -130,7 +130,12 @@ def test_one_command_resumes_sinks_without_skipping_or_overwriting_records(tmp_p
         "value.converter.schemas.enable": "false",
     }
     sinks: dict[str, dict[str, object]] = {
-        "archive": {"connector.class": "S3SinkConnector", "store.folder": tmp_path, "flush.size": 1},
+        "archive": {
+            "connector.class": "S3SinkConnector",
+            "store.folder": tmp_path,
+            "store.kafka.keys": "false",
+            "flush.size": 1,
+        },
         "table": {
             "connector.class": "JdbcSinkConnector",
             "connection.url": f"jdbc:sqlite:{tmp_path}/db",

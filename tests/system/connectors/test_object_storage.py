@@ -206,6 +206,7 @@ def test_each_record_is_stored_in_exactly_one_object(
     keys = server.keys | {
         "store.url": f"http://127.0.0.1:{deployment.through_network(server.port)}",
         "partitioner.class": "io.confluent.connect.storage.partitioner.TimeBasedPartitioner",
+        "timestamp.extractor": "Wallclock",
         "path.format": "HH/mm",
         "partition.duration.ms": "60000",
         "rotate.schedule.interval.ms": "100",

@@ -306,17 +306,16 @@ def test_avro_objects_keep_their_types_and_have_one_schema(tmp_path: Path, codec
 
 
 def test_keys_headers_and_tombstones_stay_aligned_with_the_values(tmp_path: Path) -> None:
-    keys = WITH_HEADER | BY_FIELD | {"behavior.on.null.values": "write", "errors.tolerance": "all"}
+    keys = WITH_HEADER | BY_FIELD | {"behavior.on.null.values": "write"}
     with new_sink(tmp_path, keys) as sink:
         for key, value in [("a", {"t": 1}), ("b", None), (None, {"t": 2}), ("c", {"t": 3})]:
             sink.write(value, key=key)
         sink.commit()
-        assert sink.failed_offsets == [2]
     headers = [{"key": "unit", "value": "mg"}]
     assert objects(tmp_path) | avro_objects(tmp_path) == {
-        "partition=0/pulse+0+0000000000.json": [{"t": 1}, {"t": 3}],
-        "partition=0/pulse+0+0000000000.keys.avro": ["a", "c"],
-        "partition=0/pulse+0+0000000000.headers.avro": [headers, headers],
+        "partition=0/pulse+0+0000000000.json": [{"t": 1}, {"t": 2}, {"t": 3}],
+        "partition=0/pulse+0+0000000000.keys.avro": ["a", None, "c"],
+        "partition=0/pulse+0+0000000000.headers.avro": [headers] * 3,
         "tombstone/pulse+0+0000000001.keys.avro": ["b"],
         "tombstone/pulse+0+0000000001.headers.avro": [headers],
     }

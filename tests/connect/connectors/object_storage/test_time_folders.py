@@ -58,3 +58,11 @@ def test_a_field_may_use_any_supported_time_format(time: object) -> None:
 def test_a_value_without_a_time_is_invalid(value: object) -> None:
     with pytest.raises(DataError, match="The field t must contain"):
         time_in_field(value, "t")
+
+
+@pytest.mark.parametrize(
+    ("number", "logical_type"),
+    [(0, ""), (-5_000_000_000, ""), (40_000_000_000, "int64"), (1_767_323_045, "instant-ms")],
+)
+def test_milliseconds_near_1970_are_not_mistaken_for_seconds(number: int, logical_type: str) -> None:
+    assert time_in_field({"t": number}, "t", logical_type) == number

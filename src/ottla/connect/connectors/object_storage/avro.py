@@ -19,6 +19,8 @@ from ottla.connect.values.schema_cache import SchemaCache
 
 _CACHED_SCHEMAS_MAX: Final = 1_000
 _BLOCK_ROWS: Final = 1_000
+_NULL_BRANCH: Final = b"\x00"
+_SECOND_BRANCH: Final = b"\x02"
 _CODECS: Final[dict[str, Callable[[bytes], bytes]]] = {
     "null": bytes,
     "deflate": lambda data: zlib.compress(data, wbits=-zlib.MAX_WBITS),
@@ -28,13 +30,14 @@ _CODECS: Final[dict[str, Callable[[bytes], bytes]]] = {
 
 
 class Avro:
-    """The Avro file format. Each row is a pair of the schema text and an encoded value.
+    """The Avro file format. Each row is a pair of the schema text and an encoded value or None.
 
     We write the container ourselves, because fastavro's file writer can't take values that are already
     encoded.
     """
 
     extension = ".avro"
+    needs_schema = True
 
     def __init__(self, codec: str) -> None:
         self._codec = codec
@@ -43,18 +46,24 @@ class Avro:
     def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
         if schema is None:
             raise DataError(
-                "Avro needs a schema. Use a converter with schemas, or JsonFormat in format.class and "
-                "keys.format.class."
+                "Avro needs a schema. Use a converter with schemas, or JsonFormat in format.class."
             )
         try:
             text, encode = self._encoders.get(schema)
-            return text, [(text, encode(value)) for value in values]
+            is_union = text.startswith("[")  # it has its own branch for null
+            return text, [
+                (text, encode(value) if is_union or value is not None else None) for value in values
+            ]
         except (InvalidData, RecursionError):
             raise DataError("Avro has no type for a field, or a value does not fit its type.") from None
 
-    def content(self, parts: Sequence[Sequence[tuple[str, bytes]]]) -> bytes:
+    def content(self, parts: Sequence[Sequence[tuple[str, bytes | None]]]) -> bytes:
         schema, _ = parts[0][0]
-        values = [value for part in parts for _, value in part]
+        rows = [value for part in parts for _, value in part]
+        values = [value for value in rows if value is not None]
+        if len(values) < len(rows):
+            schema = f'["null", {schema}]'
+            values = [_NULL_BRANCH if value is None else _SECOND_BRANCH + value for value in rows]
         marker = blake2b(b"".join(values), digest_size=16).digest()  # no value can contain its own hash
 
         output = BytesIO()

@@ -137,10 +137,13 @@ class StorageConfig(Configurable):
         default="io.confluent.connect.s3.format.json.JsonFormat", importance="HIGH"
     )
     """The file format for record values: JSON lines, Parquet, Avro or raw bytes."""
-    store_kafka_keys: bool = False
-    """Whether to write the record keys to a companion `.keys` object alongside each object."""
+    store_kafka_keys: bool | None = None
+    """Whether to write the record keys to a companion `.keys` object alongside each object.
+
+    If this is unset, the sink writes no keys, but stops at a key that isn't also in its record's value.
+    """
     keys_format_class: FormatClass = _AVRO
-    """The file format for record keys."""
+    """The file format for record keys. In Avro and Parquet, a key without a schema is a string."""
     store_kafka_headers: bool = False
     """Whether to write the record headers to a companion `.headers` object alongside each object."""
     headers_format_class: FormatClass = _AVRO
@@ -197,10 +200,13 @@ class StorageConfig(Configurable):
     partition_duration_ms: int | None = setting(default=None, at_least=1)
     """The length of each period for `TimeBasedPartitioner`."""
     timezone: str = setting(default="UTC", check=time_zone)
-    """The time zone in which periods are calculated."""
-    timestamp_extractor: Literal["Wallclock", "Record", "RecordField"] = "Wallclock"
+    """The time zone in which periods are calculated. It doesn't shift a date or time that has no zone."""
+    timestamp_extractor: Literal["Wallclock", "Record", "RecordField"] | None = None
     """Where a record's time comes from: the clock when the task receives it, its Kafka timestamp, or a field
-    in its value."""
+    in its value.
+
+    A time partitioner requires this setting. With other partitioners, the default is the clock.
+    """
     timestamp_field: str = "timestamp"
     """The field that `RecordField` reads, such as `visit.start`. It can hold a logical date or timestamp,
     epoch milliseconds or an ISO 8601 string."""
@@ -214,6 +220,7 @@ class StorageConfig(Configurable):
 
     def __post_init__(self) -> None:
         self._partitioner = self.partitioner_class.rpartition(".")[2]
+        self._has_time_folders = self._partitioner not in ("DefaultPartitioner", "FieldPartitioner")
         classes: dict[Part, str] = {
             "value": self.format_class,
             "key": self.keys_format_class if self.store_kafka_keys else "",
@@ -243,6 +250,9 @@ class StorageConfig(Configurable):
             "TimeBasedPartitioner needs path.format and partition.duration.ms.": (
                 is_time_based and not (self.path_format and self.partition_duration_ms)
             ),
+            f"{self._partitioner} needs timestamp.extractor. With Record or RecordField, a backlog goes to "
+            "the folders of its own days. With Wallclock, it goes to today's, and an old folder never "
+            "changes.": (self._has_time_folders and not self.timestamp_extractor),
             "FieldPartitioner needs partition.field.name.": (
                 self._partitioner == "FieldPartitioner" and not self.partition_field_name
             ),
@@ -313,7 +323,7 @@ class StorageConfig(Configurable):
         return JsonLines(is_compressed=is_compressed, decimal_format=self.json_decimal_format)
 
     def new_time_folders(self) -> TimeFolders | None:
-        if self._partitioner in ("DefaultPartitioner", "FieldPartitioner"):
+        if not self._has_time_folders:
             return None
         pattern, duration_ms = _PERIODS.get(self._partitioner, (self.path_format, self.partition_duration_ms))
         return (

@@ -21,6 +21,7 @@ class Format(Protocol):
     """
 
     extension: str
+    needs_schema: bool
 
     def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
         """Convert values to rows, and return their layout together with the rows.
@@ -38,6 +39,8 @@ class Format(Protocol):
 class ByteLines:
     """Writes each value unchanged, followed by a separator."""
 
+    needs_schema = False
+
     def __init__(self, extension: str, separator: bytes, *, is_compressed: bool) -> None:
         self.extension = f"{extension}.gz" if is_compressed else extension
         self._separator = separator
@@ -45,6 +48,8 @@ class ByteLines:
 
     def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
         del schema
+        if None in values:
+            raise DataError("ByteArrayFormat can't write a null key. Choose another keys.format.class.")
         if not all(isinstance(value, bytes) for value in values):
             raise DataError("ByteArrayFormat needs bytes. Use ByteArrayConverter.")
         return None, values
@@ -69,4 +74,4 @@ class JsonLines(ByteLines):
         if schema is None and are_json_ready(values):
             with suppress(ValueError):  # fall back to the converter, which can handle such values
                 return None, write_json_lines(values)
-        return None, [self._converter.serialize("", schema, value) for value in values]
+        return None, [self._converter.serialize("", schema, value) or b"null" for value in values]

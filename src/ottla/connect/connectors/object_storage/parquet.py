@@ -59,6 +59,8 @@ class Parquet:
     Rows are buffered in Arrow arrays.
     """
 
+    needs_schema = True
+
     def __init__(self, codec: str) -> None:
         self._codec = codec
         self.extension = {"none": "", "gzip": ".gz"}.get(codec, f".{codec}") + ".parquet"

@@ -22,8 +22,10 @@ from ottla.connect.connectors.object_storage import foreign_settings
 from ottla.connect.connectors.object_storage.commit_log import CommitLog, gather_all
 from ottla.connect.connectors.object_storage.config import StorageConfig
 from ottla.connect.connectors.object_storage.field_folders import field_folder
+from ottla.connect.connectors.object_storage.lost_keys import check_key_in_value
 from ottla.connect.connectors.object_storage.partition_writer import Limits, PartitionWriter, Run
 from ottla.connect.connectors.object_storage.time_folders import NAME_LENGTH_MAX, time_in_field
+from ottla.connect.values.time_zones import time_zone
 from ottla.connect.values.type_header import type_of_field
 
 _COMMITS: Final = "_commits+"
@@ -61,6 +63,7 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
         self._store = self.new_store()
         self._views = self.new_views()
         self._time_folders = self.new_time_folders()
+        self._zone = time_zone(self.timezone)
         self._root = f"{self.topics_dir.strip('/')}/".lstrip("/")
         self._writers: dict[tuple[str, int], PartitionWriter] = {}
 
@@ -132,6 +135,9 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
         present = [record for record in records if record.value is not None]
         if len(present) < len(records) and self.behavior_on_null_values == "fail":
             raise DataError("The value is null. Set behavior.on.null.values to ignore or to write.")
+        if self.store_kafka_keys is None:
+            for record in present:
+                check_key_in_value(record)
 
         for _, group in groupby(
             records if self.behavior_on_null_values == "write" else present, self._conversion_key
@@ -166,9 +172,12 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
             if records[0].value is None:
                 return [0] * len(records)  # a tombstone has no time and never triggers rotation
             field = self.timestamp_field
-            return [time_in_field(record.value, field, type_of_field(record, field)) for record in records]
+            return [
+                time_in_field(record.value, field, type_of_field(record, field), self._zone)
+                for record in records
+            ]
 
-        if self.timestamp_extractor == "Wallclock":
+        if self.timestamp_extractor != "Record":
             return [wall_ms()] * len(records)
 
         times_ms = [record.timestamp_ms for record in records if record.timestamp_ms is not None]

@@ -5,8 +5,8 @@ from datetime import UTC, date, datetime, timedelta, tzinfo
 from functools import lru_cache
 from typing import Any, Final
 
-from ottla.connect import DataError
-from ottla.connect.values.logical_types import decoders, unchanged, wall_ms_of
+from ottla.connect import ConnectError, DataError
+from ottla.connect.values.logical_types import decoders, meaning, unchanged, wall_ms_of
 from ottla.java.date_format import compile_pattern
 from ottla.schemas.iso_times import parse_iso_timestamp
 
@@ -18,6 +18,9 @@ _FOLDER: Final = re.compile(rf"(?!\.\.?$)[A-Za-z0-9._=+: -]{{1,{NAME_LENGTH_MAX}
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MS: Final = timedelta(milliseconds=1)
 _CACHED_FOLDERS_MAX: Final = 1_024
+_OUT_OF_RANGE: Final = "The record's time is outside the years 1 to 9999."
+_LIKELY_SECONDS: Final = range(10**8, 10**10)
+"""As seconds, these are the years 1973 to 2286. As milliseconds, they are only January to April 1970."""
 
 
 def check_path(path: str) -> None:
@@ -71,24 +74,41 @@ class TimeFolders:
                 time_ms += offset // _MS
             return self._name(time_ms - time_ms % self._duration_ms)
         except (OverflowError, ValueError, OSError):
-            raise DataError("The record's time is outside the years 1 to 9999.") from None
+            raise DataError(_OUT_OF_RANGE) from None
 
 
-def time_in_field(value: Any, field: str, logical_type: str = "") -> int:
+def time_in_field(value: Any, field: str, logical_type: str = "", zone: tzinfo = UTC) -> int:
     """Return the time in a field such as `visit.start`, in milliseconds since 1970.
 
-    A time without a zone is taken to be UTC. Raises DataError if the field doesn't hold a time.
+    A date or time without a zone is read in the folders' `zone`, so that it is filed as it is written.
+    Raises DataError if the field doesn't hold a time, and ConnectError if it holds seconds.
     """
     try:
         for name in field.split("."):
             value = value[name]
-        if isinstance(value, int) and not isinstance(value, bool):
-            return wall_ms_of(value, logical_type)
-        value = decoders(logical_type).get(type(value), unchanged)(value)
-        time = parse_iso_timestamp(value.isoformat() if isinstance(value, date) else value)
-        return (time.replace(tzinfo=time.tzinfo or UTC) - _EPOCH) // _MS
+        time = _time_of(value, field, logical_type)
+        return (time.replace(tzinfo=time.tzinfo or zone) - _EPOCH) // _MS
+    except OverflowError:
+        raise DataError(_OUT_OF_RANGE) from None
     except (KeyError, TypeError, ValueError):
         raise DataError(
             f"The field {field} must contain a date, a timestamp, milliseconds since 1970, or an ISO 8601 "
             "string."
         ) from None
+
+
+def _time_of(value: Any, field: str, logical_type: str) -> datetime:
+    if not isinstance(value, int) or isinstance(value, bool):
+        value = decoders(logical_type).get(type(value), unchanged)(value)
+        return parse_iso_timestamp(value.isoformat() if isinstance(value, date) else value)
+
+    time = _EPOCH + wall_ms_of(value, logical_type) * _MS
+    known = meaning(logical_type)
+    if known.unit_ns is None and value in _LIKELY_SECONDS:
+        # Not a DataError, because a tolerant sink would then skip the whole topic.
+        raise ConnectError(
+            f"The field {field} seems to count seconds, but RecordField expects milliseconds, and would file "
+            "the record under 1970. Convert the field with TimestampConverter, target.type=Timestamp and "
+            "unix.precision=seconds, or set timestamp.extractor=Record."
+        )
+    return time.replace(tzinfo=None) if known.is_local else time

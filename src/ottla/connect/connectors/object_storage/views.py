@@ -3,15 +3,18 @@
 from collections.abc import Hashable, Sequence
 from typing import Any, Final, Literal
 
-from ottla.connect import DataError, Schema, SinkRecord, Type
+from ottla.connect import Schema, SinkRecord, Type
 from ottla.connect.connectors.object_storage.formats import Format
+from ottla.connect.converters.json.syntax import write_json
+from ottla.connect.converters.json.writing import write_schemaless
 from ottla.connect.converters.simple_header_converter import format_header_value
 from ottla.connect.values.schema_cache import SchemaCache
 
 Part = Literal["value", "key", "headers"]
 _INFIXES: Final = {"value": "", "key": ".keys", "headers": ".headers"}
 _STRING: Final = Schema(Type.STRING)
-_HEADER: Final = Schema(Type.STRUCT, fields={"key": _STRING, "value": _STRING.as_optional()})
+_OPTIONAL_STRING: Final = _STRING.as_optional()
+_HEADER: Final = Schema(Type.STRUCT, fields={"key": _STRING, "value": _OPTIONAL_STRING})
 _HEADERS: Final = Schema(Type.ARRAY, value_schema=_HEADER)
 
 
@@ -38,9 +41,17 @@ class View:
             return records[0].value_schema, [record.value for record in records]
         if self.part == "headers":
             return _HEADERS, list(map(_headers, records))
-        if any(record.key is None for record in records):
-            raise DataError("The record has no key, but store.kafka.keys=true requires one.")
-        return records[0].key_schema, [record.key for record in records]
+
+        schema = records[0].key_schema
+        keys = [record.key for record in records]
+        if schema is None and self.format.needs_schema:
+            return _OPTIONAL_STRING, list(map(_key_text, keys))
+        return (schema.as_optional() if schema is not None and None in keys else schema), keys
+
+
+def _key_text(key: Any) -> str | None:
+    """Return a schemaless key as a string. A key that isn't text becomes its JSON."""
+    return key if key is None or isinstance(key, str) else write_json(write_schemaless(key)).decode()
 
 
 def _headers(record: SinkRecord) -> list[dict[str, str | None]]:
