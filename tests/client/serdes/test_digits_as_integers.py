@@ -1,5 +1,6 @@
-"""Text of eight digits is rejected where an input holds `int`, but not in state or with `Long()`."""
+"""Digits and JSON are rejected where an input holds `int`, but not in state or with `Long()`."""
 
+from random import Random
 from typing import Annotated, Any, NewType
 
 import msgspec
@@ -62,3 +63,31 @@ def test_long_reads_the_text_as_a_number_and_has_the_same_stored_format() -> Non
 
     assert read(ottla.client.Long(), TEXT) == MISREAD
     assert formats(ottla.client.Long()) == formats(int) == {"counts": "KeyValueStore of integer, integer"}
+
+
+JSON_TEXTS = [b'{"id":7}', b'{"n":77}', b'{"n": 7}', b'"123456"', b'"-12345"', b'"A-1234"', b"[12,345]"]
+JSON_TEXTS += [b'["1234"]', b"1234.567", b"1.25e+10", b"1234567\n", b" 1234567"]
+
+
+@pytest.mark.parametrize("data", [*JSON_TEXTS, b"7", b"A-1", b'"7"', b'{"id":1234}', b"123456789"])
+def test_text_of_any_length_is_rejected_with_the_types_that_read_it(data: bytes) -> None:
+    with pytest.raises(UndecodableRecord, match=r"looks like text.*`str`.*dataclass") as error:
+        read(int, data)
+    assert "1234" not in str(error.value)
+
+
+def test_a_binary_integer_of_another_size_is_not_called_text() -> None:
+    with pytest.raises(UndecodableRecord, match=r"got 4 bytes, but an integer takes 8\W*$"):
+        read(int, (7).to_bytes(4))
+
+
+@pytest.mark.parametrize("ends", [b'""', b"{}", b"[]", b"19"])
+def test_random_ids_are_read_even_if_they_start_and_end_like_json(ends: bytes) -> None:
+    random = Random(1)
+    for _ in range(1000):
+        data = ends[:1] + random.randbytes(6) + ends[1:]
+        assert read(int, data) == int.from_bytes(data)
+
+
+def test_a_text_key_keeps_its_quotes() -> None:
+    assert read(str, b'"chest pain"') == '"chest pain"'

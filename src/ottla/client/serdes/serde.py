@@ -1,5 +1,6 @@
 """The `Serde` protocol, the built-in serdes, and the rules for choosing a serde for a type."""
 
+import re
 from collections.abc import Callable
 from copy import copy
 from dataclasses import is_dataclass
@@ -26,7 +27,20 @@ _INT32 = Struct(">i")
 _INT64 = Struct(">q")
 _FLOAT64 = Struct(">d")
 _EXACT_INTEGER_MAX = 2**53
-_DIGITS_MIN = int.from_bytes(b"-0000000")
+_TEXT_MIN = int.from_bytes(b" " * 8)
+_ID_AS_TEXT = re.compile(
+    rb"""\ *(?: -?[0-9]+ (?:\.[0-9]+)? (?:[eE][+-]?[0-9]+)?
+              | "[\w.-]*[0-9]"
+              | \{\ *"\w+"\ *:.+\}
+              | \[[0-9",.\ -]+\] )\s*""",
+    re.VERBOSE,
+)
+"""JSON that holds a number or an id. Accepting any JSON string would reject too many random 64-bit ids."""
+_PRINTABLE = re.compile(rb"[ -~]+\s*")
+_NOT_BINARY = (
+    "it looks like text or JSON, not like a binary integer. Declare it as `str`, or as a dataclass if it is "
+    "a JSON object"
+)
 
 
 class Serde(Protocol[T]):
@@ -157,8 +171,8 @@ class UuidText:
 class Long:
     """A serde for 64-bit integers, which accepts any eight bytes.
 
-    A plain `int` has the same format. However, it rejects input that consists of eight digits, such as the
-    text `10234567`, because that would be read as an unrelated number.
+    A plain `int` has the same format. However, it rejects eight bytes of digits or JSON, such as
+    `10234567` or `{"id":7}`, because they would be read as an unrelated number.
 
     Java: `Serdes.Long`.
 
@@ -189,12 +203,15 @@ class _InputLong(Long):
     """Reads an `int` that another program has written, possibly as text."""
 
     def deserialize(self, data: bytes | None) -> int:
-        number = Long.deserialize(self, data)
-        if number >= _DIGITS_MIN and data and data.removeprefix(b"-").isdigit():
-            raise InvalidData(
-                "it looks like text of eight digits, not like a binary integer. Declare it as `str`, or as "
-                "`Long()` to read the bytes as a 64-bit integer anyway"
-            )
+        try:
+            number = Long.deserialize(self, data)
+        except InvalidData as error:
+            if data and _PRINTABLE.fullmatch(data):
+                raise InvalidData(f"{error}, and {_NOT_BINARY}") from None
+            raise
+
+        if number >= _TEXT_MIN and data and _ID_AS_TEXT.fullmatch(data):
+            raise InvalidData(f"{_NOT_BINARY}. `Long()` reads the bytes as a 64-bit integer anyway")
         return number
 
 
