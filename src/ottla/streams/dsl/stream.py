@@ -207,6 +207,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
                 "for them in the wrong partitions of a table. Call `repartition(name)` before it."
             )
         self.step.topology.copartitioned.append((self.step.name, table.name))
+        self.step.topology.processor_lookups.add((self.step.name, table.name))
 
     def to(
         self,

@@ -7,6 +7,7 @@ from ottla.streams.processors.regrouping import connect_rechecks
 from ottla.streams.state.stores.buffer import RecordBuffer
 from ottla.streams.state.stores.key_value import KeyValueStore, Timestamped
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
+from ottla.streams.topology.key_forms import GlobalLookupCheck
 from ottla.streams.topology.table_values import StoreLookup, ValueGetter, Values
 from ottla.streams.topology.user_function import UserFunction
 
@@ -20,6 +21,8 @@ def join_global(
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
         get = table.getter(context)
+        (store,) = table.require_stores()
+        lookups = GlobalLookupCheck(store, context.store(store))
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if value is None:
@@ -28,6 +31,8 @@ def join_global(
 
             selected = select.call(key, value) if takes_key else select.call(value)
             found = None if selected is None else get(selected)
+            if lookups.is_needed and selected is not None:
+                lookups.check(selected, is_found=found is not None)
             if found is not None or is_left:
                 other = None if found is None else found.value
                 forward(key, join(key, value, other) if takes_key else join(value, other), timestamp)

@@ -73,6 +73,7 @@ from ottla.streams.runtime.topic_limits import REFUSED_RECORD
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.backends.cleaning import clean_periodically, delete_unused_state
 from ottla.streams.tasks.task import StreamTask
+from ottla.streams.topics.joined_keys import JoinedKeyCheck
 from ottla.streams.topics.moved_keys import MovedKeyCheck
 from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.output_topics import OutputTopics
@@ -213,6 +214,7 @@ class Runner:
         """
         self._moved_keys = MovedKeyCheck(topology, self._create_consumer)
         """Runs early and again before the first task starts, for the same reason."""
+        self._joined_keys = JoinedKeyCheck(topology)
         self._can_take_over = False
         """Whether `check_takeover` has passed. The check runs only while another version owns the tasks."""
         self._leaves_group: bool | None = None
@@ -436,6 +438,7 @@ class Runner:
             partial(check_tasks, cluster_of(consumers[0]), self._topology, self._settings, committed)
         )
         await retry_during_outages(partial(self._moved_keys.check, committed))
+        await self._joined_keys.check_inputs(self._create_consumer)
         await extend_changelogs(cluster_of(consumers[0]), self._topology, metadata)
         self._removed_repartitions = removed_repartitions(self._topology, committed)
 
@@ -506,6 +509,7 @@ class Runner:
                     metrics=self.metrics,
                     retries=self._retries,
                     replays=self.replays,
+                    joined_keys=self._joined_keys,
                     supervision=Supervision(
                         self._settings.call_timeout_ms, self._progress, membership.keep, self.stopped
                     ),

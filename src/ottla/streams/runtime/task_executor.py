@@ -55,6 +55,7 @@ from ottla.streams.runtime.task_feeder import TaskFeeder
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.tasks.task import StreamTask
+from ottla.streams.topics.joined_keys import JoinedKeyCheck
 from ottla.streams.topics.partitioner_check import PartitionerCheck
 from ottla.streams.topics.split_keys import SplitKeyCheck
 from ottla.streams.topology.failures import Failure
@@ -106,6 +107,7 @@ class TaskExecutor:
         metrics: StreamsMetrics,
         retries: Retries,
         replays: DeadLetterReplays,
+        joined_keys: JoinedKeyCheck,
         supervision: Supervision,
         background: Background,
         follows_abort: bool,
@@ -138,6 +140,7 @@ class TaskExecutor:
             stall_timeout_ms=settings.stall_timeout_ms,
         )
         self.order_checks = OrderChecks(topology, offsets_cluster, background, self._reader.known_end)
+        self._joined_keys = joined_keys
         self._partitioners = PartitionerCheck(topology, cluster_of(consumer).view)
         self._split_keys = SplitKeyCheck(topology, cluster_of(consumer).view)
 
@@ -234,6 +237,7 @@ class TaskExecutor:
 
         await self._split_keys.check(records, self._consumer.poll)
         self._ends.after_poll(self._feeders)
+        self._joined_keys.check(records)
         self._partitioners.check(records)
         moved = self._reader.distribute(records, self._feeders)
         self._changed_tasks |= {task: None for task in moved if not task.pipeline.is_halted}

@@ -29,6 +29,7 @@ from ottla.streams.state.window_definitions import milliseconds
 from ottla.streams.tasks.lanes import without_writer
 from ottla.streams.tasks.sources import decoded_timestamp
 from ottla.streams.tasks.task import StreamTask
+from ottla.streams.topics.joined_keys import JoinedKeyCheck
 from ottla.streams.topology.graph import ChoosingSink, Sink
 from ottla.streams.topology.ordering import topics_before
 from ottla.streams.topology.results import Output
@@ -217,6 +218,7 @@ class TopologyTestDriver(Driver):
                 stores |= task.stores
 
         self._readers = {topic: task for task in self._tasks for topic, _ in task.inputs()}
+        self._joined_keys = JoinedKeyCheck(topology)
         self.written: defaultdict[str, list[RawRecord]] = defaultdict(list)
 
     def _set_start(self, time_ms: int) -> None:
@@ -249,6 +251,7 @@ class TopologyTestDriver(Driver):
         while waiting:
             record = self._append(waiting.popleft())
             if record.topic in self._readers:
+                self._joined_keys.check([record])
                 task = self._readers[record.topic]
                 with _discarding_results_on_error(task):
                     self._in_loop(partial(task.process, (record,), self.now_ms))

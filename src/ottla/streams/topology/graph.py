@@ -270,6 +270,8 @@ class Topology:
     one."""
     copartitioned: list[tuple[str, str]] = field(default_factory=list)
     """Pairs of steps whose records are joined by key. Their topics need the same number of partitions."""
+    processor_lookups: set[tuple[str, str]] = field(default_factory=set)
+    """The `copartitioned` pairs in which a custom processor reads a table, by any key that it chooses."""
     table_joins: list[tuple[str, str]] = field(default_factory=list)
     """For each stream-table join, the stream's last step and the table's last step."""
     can_skip_records: bool = False

@@ -87,6 +87,10 @@ class KeyValueStore(Generic[K, V]):
         else:
             self._storage.put(key, TIMESTAMP.pack(timestamp) + value)
 
+    def encoded_keys(self) -> Iterator[bytes]:
+        """Iterate over the keys in byte order, without decoding anything."""
+        return (key for key, _ in self._storage.range(b"", None))
+
     def items(
         self, start: bytes = b"", end: bytes | None = None, *, descending: bool = False
     ) -> Iterator[tuple[K, V]]:
