@@ -21,8 +21,9 @@ from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.json_serdes import PydanticJson, check_class, has_pydantic_model
 from ottla.client.serdes.pydantic_dataclasses import reject_pydantic_dataclasses
-from ottla.client.serdes.round_trip import Tolerance, check_round_trip, from_msgspec, is_equal
+from ottla.client.serdes.round_trip import Tolerance, check_round_trip, field_names, from_msgspec, is_equal
 from ottla.client.serdes.serde import FORMAT_NAMES
+from ottla.client.serdes.subclasses import reject_undeclared_fields
 
 T = TypeVar("T")
 _FLOAT_PRECISION: Final = 2**-23
@@ -105,7 +106,9 @@ class Avro(RegisteredSerde[T]):
         if self._models is not None:
             self._check_model(self._models, data, output=output, datum=self._read(encoded, self.schema))
         elif (read := self._decode(encoded, self.schema)) != data:
-            check_round_trip(without_names(data), read, _is_converted)
+            written = without_names(data)
+            reject_undeclared_fields(written, read)
+            check_round_trip(written, read, _is_converted)
         return encoded
 
     def _check_model(self, models: PydanticJson[T], data: T, *, output: Any, datum: Any) -> None:
@@ -183,6 +186,10 @@ def _is_converted(written: Any, read: Any) -> bool:
     """Return whether `read` is just `written` converted to the schema's type, such as UUID to str."""
     if isinstance(read, str):
         return bool(to_builtins(written) == read)
+    if isinstance(written, type(read)) and (names := field_names(read)) is not None:  # a subclass
+        for name in names:
+            check_round_trip(getattr(written, name, None), getattr(read, name, None), _is_converted)
+        return True
     return (type(written) is int and isinstance(read, date | time)) or _is_rounded(written, read)
 
 

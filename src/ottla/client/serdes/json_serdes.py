@@ -10,6 +10,7 @@ from typing import Any, ClassVar, Generic, NamedTuple, TypeVar, cast, get_args, 
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.pydantic_dataclasses import reject_pydantic_dataclasses
 from ottla.client.serdes.round_trip import ChangedData, Tolerance, check_round_trip, field_names, from_msgspec
+from ottla.client.serdes.subclasses import declared_classes, reject_undeclared_fields
 from ottla.client.serdes.type_hints import unwrap
 
 T = TypeVar("T")
@@ -38,6 +39,7 @@ class Json(Generic[T]):
         self._decode = Decoder(type_, dec_hook=_decode_unknown).decode
         class_ = unwrap(type_).type_
         self._flat = _flat_dataclass(class_)
+        self._classes = declared_classes(type_)
         self._may_lack_defaults = isinstance(class_, type) and any(_defaults_and_objects(class_))
 
     def serialize(self, data: T, *, is_exact: bool = False, tolerates: Tolerance | None = None) -> bytes:
@@ -70,6 +72,9 @@ class Json(Generic[T]):
             raise from_msgspec(error) from None
 
         check_class(data, read)
+        # Walking the data is slow, so first use the two cheaper signs of a subclass with extra fields.
+        if any(map(type.__subclasses__, self._classes)) and self.serialize_unchecked(read) != encoded:
+            reject_undeclared_fields(data, read)
         if is_exact:
             check_round_trip(data, read, tolerates)
         return encoded

@@ -33,11 +33,12 @@ def check_round_trip(written: Any, read: Any, tolerates: Tolerance | None = None
 def field_names(data: object) -> tuple[str, ...] | None:
     """Return the field names of a dataclass, struct, attrs class or pydantic model, or else None."""
     class_: type = type(data)
-    return _fields_of_class(class_)
+    return fields_of_class(class_)
 
 
 @lru_cache(1_000)
-def _fields_of_class(class_: Any) -> tuple[str, ...] | None:
+def fields_of_class(class_: Any) -> tuple[str, ...] | None:
+    """Like `field_names`, but for a class."""
     if is_dataclass(class_):
         return tuple(field.name for field in fields(class_))
     if hasattr(class_, "__attrs_attrs__"):

@@ -1,7 +1,30 @@
 """Looks through `NewType`, `Annotated` and type aliases, which must not affect a type's format."""
 
+from contextlib import suppress
 from types import NoneType, UnionType
-from typing import Annotated, Any, Final, Literal, NamedTuple, NewType, TypeVar, Union, get_args, get_origin
+from typing import (
+    Annotated,
+    Any,
+    ClassVar,
+    Final,
+    Literal,
+    NamedTuple,
+    NewType,
+    TypeVar,
+    Union,
+    get_args,
+    get_origin,
+    get_type_hints,
+)
+
+_FIELD_LISTS = (
+    "__dataclass_fields__",
+    "__struct_fields__",
+    "__attrs_attrs__",
+    "__required_keys__",
+    "_fields",
+)
+"""The attributes that identify dataclasses, structs, attrs classes, typed dictionaries and named tuples."""
 
 
 class Unwrapped(NamedTuple):
@@ -64,6 +87,28 @@ def without_none(type_: Any) -> Any:
         values = tuple(value for value in get_args(inner) if value is not None)
         inner = Literal[values] if values else None
     return None if inner in (None, NoneType) else Unwrapped(inner, metadata).annotated()
+
+
+def nested_types(type_: Any) -> list[Any]:
+    """Return a type and everything that msgspec decodes as a part of it, at any depth, all unwrapped."""
+    types = [unwrap(type_).type_]
+    for outer in types:  # the list grows as we iterate, but a recursive type is only added once
+        types += [inner for inner, _ in map(unwrap, _inner_types(outer)) if inner not in types]
+    return types
+
+
+def _inner_types(type_: Any) -> list[Any]:
+    """Return the types that msgspec decodes as part of a type: its arguments and its fields."""
+    if isinstance(type_, TypeVar):
+        return [type_.__bound__]
+
+    class_ = get_origin(type_) or type_
+    inner = list(get_args(type_))
+    if isinstance(class_, type) and any(hasattr(class_, name) for name in _FIELD_LISTS):
+        inner += getattr(class_, "__orig_bases__", ())  # such as `Box[Dose]` in `class Order(Box[Dose])`
+        with suppress(NameError):  # a name that is only defined for type checkers
+            inner += [hint for hint in get_type_hints(class_).values() if get_origin(hint) is not ClassVar]
+    return inner
 
 
 def _is_union(type_: Any) -> bool:
