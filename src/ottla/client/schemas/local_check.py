@@ -1,6 +1,6 @@
 """Checks compatibility locally, because a registry can't parse a schema with unregistered references."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from ottla.client.schemas.references import with_references
 from ottla.client.schemas.rest_client import RegistryClient, subject_path
@@ -8,7 +8,8 @@ from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.conflicts import Budget
 from ottla.schemas.errors import Code
-from ottla.schemas.subjects.compatibility import conflicts_with
+from ottla.schemas.parsed import Parsed
+from ottla.schemas.subjects.compatibility import conflicts_with, conflicts_with_history
 from ottla.schemas.subjects.config import Config
 
 
@@ -30,9 +31,14 @@ def find_incompatibilities(
         client.call("GET", f"{subject_path(subject, 'config')}?defaultToGlobal=true", dict) | rules
     )
     budget = Budget()
+    new = parsed(schema)
+
+    def load(versions: Iterable[int]) -> Iterator[tuple[int, Parsed]]:
+        for number in versions:
+            yield number, parsed(with_references(client.version(subject, number), client.version))
+
     return [
         text
-        for number in config.compared(numbers)
-        for old in [parsed(with_references(client.version(subject, number), client.version))]
-        for text in conflicts_with(parsed(schema), old, number, config, budget)
-    ]
+        for number, old in load(config.compared(numbers))
+        for text in conflicts_with(new, old, number, config, budget)
+    ] or conflicts_with_history(new, load(reversed(numbers)), config, budget)

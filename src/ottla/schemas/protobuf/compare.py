@@ -88,6 +88,12 @@ def compare(reader: File, writer: File, budget: Budget) -> Iterator[Conflict]:
         )
 
 
+def can_read_field(ours: Any, theirs: Any, budget: Budget) -> bool:
+    """Return whether the field `ours` can read every value that the field `theirs` writes."""
+    comparison = _Comparison(ours.file.pool, budget)
+    return not comparison.assumptions.conflicts(None, lambda: comparison.compare_field(ours, theirs))
+
+
 class _Comparison:
     def __init__(self, pool: Any, budget: Budget) -> None:
         """Create a comparison, where `pool` contains the reader's file and its imports."""
@@ -121,7 +127,7 @@ class _Comparison:
             elif ours.is_required and (theirs is None or not theirs.is_required):
                 yield _REQUIRED.at(path)
             elif theirs is not None:
-                yield from self._compare_field(ours, theirs)
+                yield from self.compare_field(ours, theirs)
 
         for oneof in reader.oneofs:
             written = [found for f in oneof.fields if (found := writer.fields_by_number.get(f.number))]
@@ -132,7 +138,7 @@ class _Comparison:
                 lost = (member for member in oneof.fields if member.number not in reader.fields_by_number)
                 yield from (_MEMBER.at(member.full_name) for member in lost)
 
-    def _compare_field(self, ours: Any, theirs: Any) -> Iterator[Conflict]:
+    def compare_field(self, ours: Any, theirs: Any) -> Iterator[Conflict]:
         read = _kind(ours)
         written = _kind(theirs)
         is_closed = read == "enum" and ours.enum_type.is_closed and not _has_numbers(ours, theirs)

@@ -1,6 +1,6 @@
 """Checks a new schema against a subject's earlier versions, according to its compatibility level."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 
 from ottla.schemas.assumptions import CONFLICTS_MAX
@@ -38,7 +38,32 @@ def incompatibilities(
             islice(conflicts_with(parsed, old_parsed, old.version, config, budget), CONFLICTS_MAX)
         ):
             return texts
-    return []
+    return conflicts_with_history(parsed, _parsable(parser, earlier[::-1]), config, budget)
+
+
+def _parsable(parser: Parser, versions: Sequence[Version]) -> Iterator[tuple[int, Parsed]]:
+    for version in versions:
+        try:
+            parsed = parser.parse(version)
+        except InvalidSchema:  # another registry accepted this version
+            continue
+        yield version.version, parsed
+
+
+def conflicts_with_history(
+    new: Parsed, earlier: Iterable[tuple[int, Parsed]], config: Config, budget: Budget
+) -> list[str]:
+    """Return the conflicts that only the whole history shows, at any level except NONE.
+
+    `earlier` has the versions with their numbers, newest first. Raises InvalidSchema.
+    """
+    if new.kind != "PROTOBUF" or config.level == "NONE":
+        return []
+    from ottla.schemas.protobuf.removed_numbers import reused_numbers  # needs optional dependencies
+
+    files = ((number, old.model) for number, old in earlier if old.kind == new.kind)
+    conflicts = islice(reused_numbers(new.model, files, budget), CONFLICTS_MAX)
+    return [conflict.describe(f"version {number}", is_reader_new=True) for number, conflict in conflicts]
 
 
 def conflicts_with(new: Parsed, old: Parsed, number: int, config: Config, budget: Budget) -> Iterator[str]:
