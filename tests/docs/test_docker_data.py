@@ -10,8 +10,8 @@ import pytest
 
 from tests.docs.deployment import shell
 from tests.docs.test_docker import IMAGE_PAGE, run
-from tests.support import released
 from tests.support.paths import ROOT
+from tests.support.released import FIRST_RELEASE
 
 pytestmark = [
     pytest.mark.slow,
@@ -68,9 +68,9 @@ def project(tmp_path: Path) -> Iterator[Project]:
 
 @pytest.fixture(scope="module")
 def released_image() -> str:
-    name = f"ottla:{released.VERSION}"
+    name = f"ottla:{FIRST_RELEASE.version}"
     if subprocess.run(["docker", "image", "inspect", name], capture_output=True).returncode:
-        shell(f"git archive {released.COMMIT} | docker build -t {name} -", ROOT)
+        shell(f"git archive {FIRST_RELEASE.commit} | docker build -t {name} -", ROOT)
     return name
 
 
@@ -111,7 +111,7 @@ def test_a_changed_cluster_id_names_a_command_that_starts_a_new_cluster(project:
         ("/var/lib/kafka/data", {}),
     ],
 )
-def test_the_image_finds_the_data_of_the_last_release(
+def test_the_image_finds_the_data_of_the_first_release(
     project: Project, released_image: str, volume_at: str, variables: dict[str, str]
 ) -> None:
     project.write(released_image, volume_at, **variables)

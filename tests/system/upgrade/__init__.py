@@ -1,4 +1,4 @@
-"""Store one of everything with the last release, and open it with the current code."""
+"""Store one of everything with an earlier release, and open it with the current code."""
 
 import pytest
 

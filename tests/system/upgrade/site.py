@@ -1,4 +1,4 @@
-"""A cluster and its applications, which run the last release until they are upgraded."""
+"""A cluster and its applications, which run an earlier release until they are upgraded."""
 
 import os
 import signal
@@ -18,7 +18,7 @@ from tests.support.nodes.our_cluster import START_S, OurCluster
 from tests.support.oracle.apache_kafka import CLUSTER_ID
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT, sources
-from tests.support.released import VERSION, released_sources
+from tests.support.released import Release
 from tests.support.waiting import wait_for_output
 
 _PROGRAMS = Path(__file__).with_name("programs")
@@ -47,13 +47,14 @@ class Program:
 
 
 class Site:
-    """Runs nodes, commands and programs: first with the last release, and after an upgrade with this code.
+    """Runs nodes, commands and programs: first with `release`, and after an upgrade with this code.
 
     The helpers that start workers, registries and other nodes switch releases at the same time. Clients in
     the test's own process, such as `admin`, always run the current code.
     """
 
-    def __init__(self, directory: Path, nodes: int, patch: pytest.MonkeyPatch) -> None:
+    def __init__(self, directory: Path, release: Release, nodes: int, patch: pytest.MonkeyPatch) -> None:
+        self.release = release
         self.directory = directory
         self.tier = directory / "tier"
         self.cluster = OurCluster(directory, combined=nodes, properties=_properties(nodes, self.tier))
@@ -62,9 +63,9 @@ class Site:
         self._patch = patch
         self._applications: list[subprocess.Popen[Any]] = []
 
-    def start_last_release(self) -> None:
-        self._patch.setenv("OTTLA_SOURCES", str(released_sources()))
-        assert f"(Ottla {VERSION})" in self.ottla("--version")
+    def start_release(self) -> None:
+        self._patch.setenv("OTTLA_SOURCES", str(self.release.sources()))
+        assert f"(Ottla {self.release.version})" in self.ottla("--version")
 
         for node in self.cluster.nodes.values():
             self.ottla("storage", "format", "--cluster-id", CLUSTER_ID, "--config", node.properties)
@@ -136,12 +137,12 @@ class Site:
 
 
 @contextmanager
-def released_site(directory: Path, nodes: int) -> Iterator[Site]:
-    """Start a cluster with the last release. Kills all of the site's processes at the end."""
+def released_site(directory: Path, release: Release, nodes: int) -> Iterator[Site]:
+    """Start a cluster with an earlier release. Kills all of the site's processes at the end."""
     with pytest.MonkeyPatch.context() as patch:
-        site = Site(directory, nodes, patch)
+        site = Site(directory, release, nodes, patch)
         try:
-            site.start_last_release()
+            site.start_release()
             yield site
         finally:
             site.stop_applications(signal.SIGKILL)

@@ -1,4 +1,4 @@
-"""Tests that the current code loses and repeats nothing that the last release has stored."""
+"""Tests that the current code loses and repeats nothing that an earlier release has stored."""
 
 import pkgutil
 import signal
@@ -11,6 +11,7 @@ import pytest
 
 from tests.support.nodes.replicated import Replicated
 from tests.support.nodes.traffic import Traffic
+from tests.support.released import FIRST_RELEASE, LAST_RELEASE, RELEASES, Release
 from tests.system.upgrade import stored
 from tests.system.upgrade.site import Site, released_site
 
@@ -19,10 +20,21 @@ pytestmark = [pytest.mark.needs("release"), pytest.mark.timeout(900)]  # each te
 KINDS = [module.name for module in pkgutil.iter_modules(stored.__path__)]
 
 
+def each_release(*, in_ci: Sequence[Release] = ()) -> pytest.MarkDecorator:
+    """Run a test from every earlier release at night, and from those in `in_ci` on every change."""
+    releases = [
+        pytest.param(release, id=release.version, marks=() if release in in_ci else pytest.mark.slow)
+        for release in RELEASES
+    ]
+    return pytest.mark.parametrize("release", releases)
+
+
 @contextmanager
-def upgrading(directory: Path, kinds: Sequence[str] = KINDS, nodes: int = 1) -> Iterator[Site]:
+def upgrading(
+    directory: Path, release: Release, kinds: Sequence[str] = KINDS, nodes: int = 1
+) -> Iterator[Site]:
     """Store each kind of data, let the `with` block upgrade the site, and then check the data."""
-    with released_site(directory, nodes) as site, ExitStack() as stack:
+    with released_site(directory, release, nodes) as site, ExitStack() as stack:
         modules = [import_module(f"{stored.__name__}.{kind}") for kind in kinds]
         generators = [stack.enter_context(closing(module.store_and_check(site))) for module in modules]
         for generator in generators:
@@ -40,22 +52,26 @@ def shut_down(site: Site) -> None:
     site.cluster.nodes[1].stop()
 
 
-@pytest.mark.slow
-def test_everything_opens_after_a_clean_shutdown(tmp_path: Path) -> None:
-    with upgrading(tmp_path) as site:
+@each_release()
+def test_everything_opens_after_a_clean_shutdown(tmp_path: Path, release: Release) -> None:
+    with upgrading(tmp_path, release) as site:
         shut_down(site)
         site.cluster.start_stopped()
 
 
-def test_everything_opens_after_the_last_release_was_killed(tmp_path: Path) -> None:
-    with upgrading(tmp_path) as site:
+@each_release(in_ci=[FIRST_RELEASE, LAST_RELEASE])
+def test_everything_opens_after_the_release_was_killed(tmp_path: Path, release: Release) -> None:
+    with upgrading(tmp_path, release) as site:
         site.cluster.kill()
         site.stop_applications(signal.SIGKILL)
         site.cluster.start_stopped()
 
 
-def test_three_nodes_are_upgraded_one_by_one_while_clients_keep_writing(tmp_path: Path) -> None:
-    with upgrading(tmp_path, nodes=3) as site:
+@each_release(in_ci=[LAST_RELEASE])
+def test_three_nodes_are_upgraded_one_by_one_while_clients_keep_writing(
+    tmp_path: Path, release: Release
+) -> None:
+    with upgrading(tmp_path, release, nodes=3) as site:
         orders = Replicated(site.bootstrap)
         orders.create(replicas=[1, 2, 3], min_insync_replicas="2")
         with Traffic(orders) as traffic:
@@ -65,10 +81,10 @@ def test_three_nodes_are_upgraded_one_by_one_while_clients_keep_writing(tmp_path
         site.stop_applications(signal.SIGTERM)
 
 
-@pytest.mark.slow
+@each_release()
 @pytest.mark.parametrize("kind", KINDS)
-def test_each_kind_opens_alone(tmp_path: Path, kind: str) -> None:
-    with upgrading(tmp_path, [kind]) as site:
+def test_each_kind_opens_alone(tmp_path: Path, release: Release, kind: str) -> None:
+    with upgrading(tmp_path, release, [kind]) as site:
         shut_down(site)
         site.cluster.start_stopped()
 
@@ -81,7 +97,7 @@ def test_the_check_fails_if_the_last_batches_of_a_topic_are_damaged(
     tmp_path: Path, kind: str, topic: str, failure: str
 ) -> None:
     def upgrade_with_damage() -> None:
-        with upgrading(tmp_path, [kind]) as site:
+        with upgrading(tmp_path, LAST_RELEASE, [kind]) as site:
             site.cluster.kill()
             for segment in tmp_path.glob(f"node-1/data/{topic}-*/*.log"):
                 segment.write_bytes(segment.read_bytes()[: segment.stat().st_size // 4])

@@ -21,8 +21,9 @@ def store_and_check(site: Site) -> Iterator[None]:
         moves = {"finished_path": finished} if name == "queue" else {}
         settings = {"folder": folder, "topic": f"files-{name}", "last_line_wait_ms": 3_600_000, **moves}
         worker.put(name, "FolderSource", format="csv", **settings)
-    for name in folders:
-        worker.expect(lambda name=name: offsets_of(worker, name, "position"), equals=[len(_READ)])
+    worker.expect(lambda: offsets_of(worker, "exports", "position"), equals=[len(_READ)])
+    queued = len(_READ) if site.release.version == "0.1.0" else 0  # later releases wait for the whole file
+    worker.expect(lambda: offsets_of(worker, "queue", "position"), equals=[queued])
 
     yield
 

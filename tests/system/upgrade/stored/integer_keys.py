@@ -26,12 +26,12 @@ def store_and_check(site: Site) -> Iterator[None]:
     with site.admin() as admin:
         admin.create_topic("visit-totals", 1)
     site.produce("visits", "Monday", key=_PATIENT)
-    count("int", ["1"])
+    count("int" if site.release.version == "0.1.0" else "Long", ["1"])
 
     yield
 
     site.produce("visits", "Tuesday", key=_PATIENT)
     site.launch("count_visits", state, "int").wait_for("Long()")
 
-    shutil.rmtree(state)  # the count must come from the changelog that the last release wrote
+    shutil.rmtree(state)  # the count must come from the changelog that the earlier release wrote
     count("Long", ["1", "2"])

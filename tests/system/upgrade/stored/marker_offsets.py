@@ -1,4 +1,7 @@
-"""A sink's offsets at a transaction marker, which stop it once after the marker has been deleted."""
+"""A sink's offsets at a transaction marker that has since been deleted.
+
+Later releases commit the offset after the marker to the group, but 0.1.0 didn't, so its sink stops once.
+"""
 
 import json
 import sqlite3
@@ -46,24 +49,28 @@ def store_and_check(site: Site) -> Iterator[None]:
     worker.put("beds", "JdbcSinkConnector", topics=_PARTITION.topic, **settings)
     worker.expect(lambda: query("select bed from beds"), equals=[1])
     assert worker.stop() == 0
-    assert query("select next_offset from offsets") == [1], "the last release stores the marker's offset"
+    assert query("select next_offset from offsets") == [1], "the table has the marker's offset"
     with site.admin() as admin:
         admin.delete_records({_PARTITION: 2})
 
     yield
 
     worker = start_worker()
+    if site.release.version == "0.1.0":
+        _continue_after_the_stop(site, worker)
+    _write_transaction(site, bed=2)
+    worker.expect(lambda: query("select bed from beds"), equals=[1, 2])
+    assert worker.stop() == 0
+
+
+def _continue_after_the_stop(site: Site, worker: WorkerProcess) -> None:
     worker.expect(
         lambda: "may have missed" in json.dumps(worker.request("GET", "/connectors/beds/status")[1])
     )
     with site.admin() as admin:
         wait_until(lambda: not admin.describe_group(_GROUP).members)
     site.ottla("groups", "reset-offsets", _GROUP, site.bootstrap, "--shift-by", 0, "--yes")
-
-    _write_transaction(site, bed=2)
     worker.request("POST", "/connectors/beds/tasks/0/restart")
-    worker.expect(lambda: query("select bed from beds"), equals=[1, 2])
-    assert worker.stop() == 0
 
 
 def _write_transaction(site: Site, bed: int) -> None:

@@ -9,10 +9,13 @@ from tests.system.upgrade.site import Site
 
 
 def store_and_check(site: Site) -> Iterator[None]:
-    site.produce("scans", "before-the-group")
+    skipped = ["before-the-group"] if site.release.version == "0.1.0" else []  # later groups skip nothing
+    with site.admin() as admin:
+        admin.create_topic("scans", 1)
+    site.produce("scans", *skipped)
     worker = site.launch("read_scans", "knee")
     with site.admin() as admin:
-        wait_until(lambda: _start_offset(admin), equals=1, details=lambda: worker.output)
+        wait_until(lambda: _start_offset(admin), equals=len(skipped), details=lambda: worker.output)
 
     # The records arrive in one batch, so the worker exits before the released record is delivered again.
     with Producer(bootstrap_servers=site.bootstrap, linger_ms=60_000) as producer:

@@ -32,7 +32,7 @@ def store_and_check(site: Site) -> Iterator[None]:
     restored = re.findall(r"records to restore: (\d+)", app.output)
     assert all(int(total) <= last_change for total in restored), "the local state was not used"
 
-    # Without local state, the count for Luis comes from the changelog that the last release wrote.
+    # Without local state, the count for Luis comes from the changelog that the earlier release wrote.
     shutil.rmtree(state)
     count("luis", "juan", totals={"ana": 3, "luis": 4, "eva": 1, "juan": 1}).stop()
 

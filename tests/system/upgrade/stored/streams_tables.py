@@ -1,10 +1,9 @@
-"""A table aggregation, for which the last release didn't store what it had added."""
+"""A table aggregation, for which 0.1.0 didn't store what it had added."""
 
 from collections.abc import Iterator
 
 import pytest
 
-from tests.support.released import released_sources
 from tests.support.waiting import wait_until
 from tests.system.upgrade.site import Program, Site
 
@@ -31,9 +30,9 @@ def store_and_check(site: Site) -> Iterator[None]:
 
     run(80, {"eva": 40}, counts=[1, 2, 1]).stop()
 
-    # The last release doesn't update the new store, so a rollback must make the next upgrade fill it again.
+    # Release 0.1.0 doesn't update the new store, so a rollback must make the next upgrade fill it again.
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("OTTLA_SOURCES", str(released_sources()))
+        patch.setenv("OTTLA_SOURCES", str(site.release.sources()))
         run(80, {"luis": 50, "mia": 95}, counts=[1, 2, 1, 0, 1]).stop()
     run(80, {"luis": 51, "leo": 99}, counts=[1, 2, 1, 0, 1, 2]).stop()
 

@@ -1,4 +1,4 @@
-"""A Streams application's open windows, and the changelog that the last release created for them."""
+"""A Streams application's open windows, and the changelog that an earlier release created for them."""
 
 import shutil
 import time
@@ -30,8 +30,11 @@ def store_and_check(site: Site) -> Iterator[None]:
 
     with site.admin() as admin:
         admin.create_topic("dose-totals", 1)
-    count_dose(total=1)
-    assert _retention_days(site) == 1 + 1
+    if site.release.version == "0.1.0":
+        count_dose(total=1)
+        assert _retention_days(site) == 1 + 1
+    else:
+        count_dose("upgraded", total=1)
 
     yield
 
