@@ -41,6 +41,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/guide.md",
     "docs/installation.md",
     "docs/connect/tutorial.md",
+    "docs/connect/pipeline.md",
     "docs/connectors/cdc-recovery.md",
     "docs/connectors/files.md",
     "docs/connectors/hl7.md",

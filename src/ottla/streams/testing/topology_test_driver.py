@@ -3,7 +3,7 @@
 import asyncio
 from abc import ABC, abstractmethod
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from contextvars import copy_context
@@ -12,7 +12,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
 from weakref import finalize
 
-from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord, check_is_raw
 from ottla.client.topic import Key, Topic, Value
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
@@ -93,13 +93,35 @@ class Driver(ABC):
         value_bytes, key_bytes = topic.serialize(value, key)
         timestamp = self.now_ms if timestamp_ms is None else timestamp_ms
         check_time(timestamp, "timestamp_ms")
+        self._send(ConsumerRecord(topic.name, 0, 0, timestamp, key_bytes, value_bytes, tuple(headers)))
 
-        event_ms = None
-        if (source := self._extracting_sources.get(topic.name)) is not None:
-            record = ConsumerRecord(topic.name, 0, 0, timestamp, key_bytes, value_bytes, tuple(headers))
-            event_ms = decoded_timestamp(source, record)
-        self._follow(max(timestamp, event_ms or 0))
-        self._write(Output(topic.name, 0, key_bytes, value_bytes, timestamp, headers))
+    def send_records(self, records: Iterable[ConsumerRecord[Any, Any]]) -> None:
+        """Write records as Kafka would hold them, with their bytes, headers and timestamps.
+
+        Raises ValueError for a topic that the application doesn't have, and TypeError for a record that is
+        already deserialized.
+
+        Example:
+            ```
+            driver.send_records(source.read_records())  # from a SourceDriver
+            ```
+        """
+        for record in records:
+            check_is_raw(record)
+            self._check_has_topic(record.topic)
+            self._send(record)
+
+    def _send(self, record: RawRecord) -> None:
+        source = self._extracting_sources.get(record.topic)
+        event_ms = None if source is None else decoded_timestamp(source, record)
+        self._follow(max(record.timestamp, event_ms or 0))
+        self._write(Output(record.topic, 0, record.key, record.value, record.timestamp, record.headers))
+
+    def _check_has_topic(self, name: str) -> None:
+        if self._topics is not None and name not in self._topics:
+            raise ValueError(
+                f"The application has no topic {name}. Its topics are: {', '.join(self._topics)}"
+            )
 
     def _follow(self, time_ms: int) -> None:
         """Move the clock to a record's time, unless that is in the past."""
@@ -117,10 +139,7 @@ class Driver(ABC):
     def read_records(self, topic: Topic[Key, Value]) -> list[ConsumerRecord[Key, Value]]:
         """Like `read`, but return whole records, including their timestamps and headers."""
         check_is_topic(topic)
-        if self._topics is not None and topic.name not in self._topics:
-            raise ValueError(
-                f"The application has no topic {topic.name}. Its topics are: {', '.join(self._topics)}"
-            )
+        self._check_has_topic(topic.name)
 
         written = self._records(topic.name)
         start = self._read[topic.name]

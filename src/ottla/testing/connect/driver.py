@@ -39,10 +39,17 @@ class Driver(ABC):
     count = 1
 
     def __init__(
-        self, connector: type[Connector], config: Config, plugins: Sequence[type[Plugin]], timeout_s: float
+        self,
+        connector: type[Connector] | str,
+        config: Config,
+        plugins: Sequence[type[Plugin]],
+        timeout_s: float,
     ) -> None:
         self._worker = WorkerConfig.from_properties(_WORKER)
-        self._worker.plugins = Plugins(self._worker.plugin_path, known=[connector, *plugins])
+        known = list(plugins) if isinstance(connector, str) else [connector, *plugins]
+        self._worker.plugins = Plugins(self._worker.plugin_path, known=known)
+        if isinstance(connector, str):
+            connector = self._worker.plugins.find(Connector, connector)
 
         texts = {key: _text(value) for key, value in config.items()}
         self._properties = {"name": self.connector, "connector.class": connector.class_name, **texts}

@@ -37,7 +37,7 @@ class SinkDriver(Driver):
 
     def __init__(
         self,
-        sink: type[Sink],
+        sink: type[Sink] | str,
         config: Config,
         *,
         plugins: Sequence[type[Plugin]] = (),

@@ -39,6 +39,7 @@ class SourceDriver(Driver):
     """Runs a source without a worker or a broker. A record becomes durable when your test reads it.
 
     Args:
+        source: The connector's class, or its name as in `connector.class`.
         config: The connector's settings, including converters and transformations.
         plugins: Any other plugin classes that `config` refers to.
         timeout_ms: How long a method waits before raising TimeoutError, which shows where the source is
@@ -58,7 +59,7 @@ class SourceDriver(Driver):
 
     def __init__(
         self,
-        source: type[Source],
+        source: type[Source] | str,
         config: Config,
         *,
         plugins: Sequence[type[Plugin]] = (),
