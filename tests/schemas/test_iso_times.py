@@ -13,7 +13,7 @@ from pyarrow import parquet
 
 from ottla.client.schemas.avro_logical import encode_temporal
 from ottla.client.serdes.invalid_data import InvalidData
-from ottla.connect import DataError, Record, Schema, Type
+from ottla.connect import ConnectError, DataError, Record, Schema, Type
 from ottla.connect.connectors.fhir.cursor import parse_instant
 from ottla.connect.connectors.object_storage.parquet import Parquet
 from ottla.connect.connectors.object_storage.time_folders import time_in_field
@@ -145,7 +145,7 @@ TIMESTAMP_CALLERS = {
     "time folders": Caller(lambda text: EPOCH + time_in_field({"seen": text}, "seen") * MS, DataError),
     "Parquet": Caller(in_parquet, DataError, needs_zone=True),
     "FHIR": Caller(parse_instant, ValueError, needs_zone=True),
-    "outbox": Caller(in_outbox, DataError),
+    "outbox": Caller(in_outbox, ConnectError, needs_zone=True),
     "commands and console": Caller(lambda text: EPOCH + parse_time(text, 0, UTC) * MS, ReadRefused),
 }
 DATE_CALLERS = {

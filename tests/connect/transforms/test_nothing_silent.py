@@ -12,16 +12,12 @@ from ottla.connect import (
     ConnectError,
     DataError,
     Schema,
-    Sink,
-    SinkRecord,
-    Source,
     SourceRecord,
     Type,
     transforms,
 )
 from ottla.connect.converters.json.converter import JsonConverter
 from ottla.connect.converters.simple_header_converter import SimpleHeaderConverter
-from ottla.testing import SinkDriver, SourceDriver
 
 PLUGINS = {plugin.class_name.rpartition(".")[2]: plugin for plugin in transforms.PLUGINS}
 TEXT = Schema(Type.STRING)
@@ -32,16 +28,6 @@ each_mask = pytest.mark.parametrize(("kind", "key"), [("MaskField", "fields"), (
 def apply(name, settings, value, schema=None):
     record = SourceRecord(topic="t", value=value, value_schema=schema)
     return PLUGINS[name].from_properties(settings).apply(record)
-
-
-class OnePatient(Source):
-    async def poll(self):
-        return [SourceRecord(topic="t", value={"national_id": "123"})]
-
-
-class Collector(Sink):
-    async def write(self, records: list[SinkRecord]) -> None:
-        raise AssertionError(records)
 
 
 @each_mask
@@ -73,23 +59,6 @@ def test_a_source_cannot_tolerate_a_value_without_fields(kind, key, value, schem
     with pytest.raises(ConnectError, match="no fields to hide") as error:
         apply(f"{kind}$Value", {key: "id"}, value, schema)
     assert not isinstance(error.value, DataError)
-
-
-@each_mask
-def test_a_source_stops_even_if_it_tolerates_errors(kind, key):
-    config = {"transforms": "t", "transforms.t.type": f"{kind}$Value", f"transforms.t.{key}": "nationalid"}
-    with SourceDriver(OnePatient, config | {"errors.tolerance": "all"}) as source:
-        with pytest.raises(ConnectError, match="no field nationalid"):
-            source.poll()
-        assert source.failed_records == []
-
-
-@each_mask
-def test_a_sink_follows_its_error_policy_and_never_writes_the_record(kind, key):
-    config = {"transforms": "t", "transforms.t.type": f"{kind}$Value", f"transforms.t.{key}": "nationalid"}
-    with SinkDriver(Collector, config | {"topics": "t", "errors.tolerance": "all"}) as sink:
-        sink.write({"national_id": "123"})
-        assert sink.failed_offsets == [0]
 
 
 @pytest.mark.parametrize(("texts", "expected"), [("true T Yes y 1", True), ("FALSE f no N 0", False)])

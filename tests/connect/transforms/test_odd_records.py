@@ -97,14 +97,18 @@ STEPS = [
         f"TimestampConverter$Value field=a format=YYYY-ww timezone=Europe/Madrid target.type={kind}"
         for kind in ("string", "unix", "Time")
     ),
-    *("ExtractField$Value field=a.a field.syntax.version=V2", "Flatten$Value", "HoistField$Value field=a"),
+    *(
+        "ExtractField$Value optional.fields=a.a field=a.a field.syntax.version=V2",
+        "Flatten$Value",
+        "HoistField$Value field=a",
+    ),
     *(
         "HeaderFrom$Value fields=a headers=a operation=move",
         "InsertField$Value topic.field=a timestamp.field=b",
     ),
     *(f"MaskField$Value fields=a optional.fields=a{more}" for more in ("", " replacement=1")),
     "ReplaceField$Value renames=a:b",
-    *("SetSchemaMetadata$Value schema.version=1", "ValueToKey fields=a", "TimestampRouter"),
+    *("SetSchemaMetadata$Value schema.version=1", "ValueToKey fields=a optional.fields=a", "TimestampRouter"),
 ]
 
 

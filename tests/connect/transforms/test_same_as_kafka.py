@@ -23,6 +23,7 @@ from ottla.connect.converters import simple_header_converter
 from ottla.connect.converters.simple_header_converter import _temporal_text
 from ottla.connect.transforms import cast, flatten, insert_header
 from ottla.connect.transforms.shared.hidden_fields import HidesFields
+from ottla.connect.transforms.shared.required_fields import RequiresFields
 from ottla.connect.values import hash_map
 from ottla.connect.values.nulls import field_value
 from ottla.connect.values.parse_string import parse_string
@@ -34,11 +35,16 @@ from tests.support.paths import ROOT
 from tests.support.seeded import EFFORT
 
 pytestmark = pytest.mark.needs("kafka")
-PLUGINS: dict[str, Any] = {each.class_name: each for each in [*converters.PLUGINS, *transforms.PLUGINS]}
+PLUGINS: dict[str, Any] = {
+    each.class_name: each
+    for each in [*converters.PLUGINS, *transforms.PLUGINS]
+    if each.class_name.startswith("org.apache.kafka.")
+}
 ONLY_JAVA_FAILS = re.compile(
     r"does not have corresponding schema type|not supported by Connect's data API|mismatching scale"
     r"|\[mask fields\], found: null|Cannot list fields on non-struct type|is not a valid field name"
     r"|No schema defined for|Schema.keySchema\(\). is null"
+    r"|\[copying fields from value to key\], found: null"
 )
 """The differences in docs/compatibility.md, by their errors."""
 ONLY_WE_FAIL = re.compile(r"can't write a value of type bytes|outside the years 1 to 9999|number doesn't fit")
@@ -63,14 +69,21 @@ def ask_java(questions: list[Any]) -> list[Any]:
 
 @pytest.fixture(autouse=True)
 def without_our_safeguards(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Give up the documented differences that `test_nothing_silent.py` tests, to compare all the rest."""
-    monkeypatch.setattr(HidesFields, "require", lambda *_: None)
+    """Give up the documented differences that have their own tests, to compare all the rest."""
+    monkeypatch.setattr(RequiresFields, "reject_missing", reject_missing_only_from_a_schema)
     monkeypatch.setattr(cast, "_parse_boolean", lambda text: text.lower() == "true")
+    monkeypatch.setattr(cast, "is_logical", lambda _: False)
     for module in (flatten, simple_header_converter):
         monkeypatch.setattr(module, "field_value", partial(field_value, replaces=True))
     for module in (insert_header, simple_header_converter):
         monkeypatch.setattr(module, "parse_header_value", parse_string)
     monkeypatch.setattr(simple_header_converter, "_temporal_text", temporal_text_by_number)
+
+
+def reject_missing_only_from_a_schema(plugin: Any, name: str, _: object, record: SinkRecord) -> None:
+    schema = record.key_schema if getattr(plugin, "is_for_key", False) else record.value_schema
+    if schema is not None and not isinstance(plugin, HidesFields):
+        raise DataError(f"Unknown field: {name}")
 
 
 def temporal_text_by_number(schema: Any, value: Any) -> str:

@@ -62,7 +62,7 @@ def test_transformations_accept_values_from_python_sources(
             "a line",
             "found: str. Use a converter .* or wrap the value with HoistField",
         ),
-        ("ValueToKey", "fields=a", None, "RecordIsTombstone"),
+        ("HeaderFrom$Value", "fields=a headers=a operation=copy", None, "RecordIsTombstone"),
         ("Cast$Value", "spec=bpm:int8", {"bpm": "high"}, "Field bpm: .* INT8"),
         ("InsertField$Value", "offset.field=at", {}, r"Remove offset\.field"),
         ("TimestampConverter$Value", "target.type=Date", 10**15, "Check the unit"),

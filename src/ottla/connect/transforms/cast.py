@@ -15,9 +15,14 @@ from ottla.connect.converters.simple_header_converter import format_header_value
 from ottla.connect.transforms.shared.checks import split_pair
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map
+from ottla.connect.transforms.shared.type_paths import (
+    TypesByPath,
+)
+from ottla.connect.transforms.shared.typed_field import TypedField
 from ottla.connect.values.hash_map import hash_map_with_changes
 from ottla.connect.values.invalid_value import InvalidValue, type_name
-from ottla.connect.values.numbers import BITS, FLOATS, fits, to_float
+from ottla.connect.values.logical_types import is_logical, meaning
+from ottla.connect.values.numbers import BITS, FLOATS, fits, parse_decimal, to_float
 from ottla.connect.values.parse_string import BLANKS
 from ottla.connect.values.python_types import simplify_value
 from ottla.connect.values.schema_cache import SchemaCache
@@ -69,64 +74,93 @@ class Cast(KeyOrValue, ReadsFields):
     The supported types are `int8`, `int16`, `int32`, `int64`, `float32`, `float64`, `boolean` and `string`.
     Bytes can only be cast to a string, which is encoded in Base64. To become a boolean, a string must be
     `true`, `t`, `yes`, `y`, `1` or one of their opposites, in any letter case. A number that doesn't fit its
-    type is invalid.
+    type is invalid. A date or a time becomes a string in ISO 8601 format.
     """
     drop_fractions: bool = False
     """Whether a cast to an integer turns 0.5 into 0. Otherwise, a number with a fraction is invalid."""
 
     def __post_init__(self) -> None:
         self._casts = _parse_spec(self.spec)
+        self._target_types: TypesByPath = {
+            () if name is None else (name,): target.lower() for name, target in self._casts.items()
+        }
         self._cast = partial(_cast, drops_fractions=self.drop_fractions)
         self._schemas = SchemaCache(self._new_schema)
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         if value is None:
             return schema, None
-        if None in self._casts:
-            return schema and self._schemas.get(schema), self._cast(schema, value, self._casts[None])
+        types = self.header_types(record)
+        if target := self._casts.get(None):
+            whole = TypedField.of(value, schema, types.get(()))
+            return schema and self._schemas.get(schema), self._cast(whole, target)
 
         if schema is None:
             entries = require_map(value, _PURPOSE)
-            return None, hash_map_with_changes(
-                entries, {name: self._field(name, None, entries) for name in self._casts}
-            )
+            changes = {
+                name: self._field(name, TypedField.of(entries.get(name), None, types.get((name,))))
+                for name in self._casts
+                if name is not None
+            }
+            return None, hash_map_with_changes(entries, changes)
 
         fields = self.fields_of(schema, value, _PURPOSE)
         for name in self._casts:
             if name is not None and name in schema.fields:
-                fields[name] = self._field(name, schema.fields[name], fields)
+                fields[name] = self._field(name, TypedField.of(fields[name], schema.fields[name]))
         return self._schemas.get(schema), fields
 
-    def _field(self, name: str | None, schema: Schema | None, fields: dict[Any, Any]) -> Any:
+    def change_types(self, types: TypesByPath) -> TypesByPath:
+        return {path: self._target_types.get(path, logical) for path, logical in types.items()}
+
+    def _field(self, name: str, field: TypedField) -> Any:
         try:
-            return self._cast(schema, fields.get(name), self._casts[name])
+            return self._cast(field, self._casts[name])
         except InvalidValue as error:
             raise error.within(name) from None
 
     def _new_schema(self, schema: Schema) -> Schema:
         if target := self._casts.get(None):
-            return replace(schema, type=target, default=self._cast(schema, schema.default, target))
+            plain = self._plain_schema(schema, target)
+            return plain if is_logical(schema) else replace(schema, type=target, default=plain.default)
         fields = dict(schema.fields)
         for name, field in schema.fields.items():
             if target := self._casts.get(name):
-                fields[name] = Schema(target, field.optional, self._cast(field, field.default, target))
+                fields[name] = self._plain_schema(field, target)
         return replace(schema, fields=fields, default=None)
 
+    def _plain_schema(self, schema: Schema, target: Type) -> Schema:
+        return Schema(target, schema.optional, self._cast(TypedField.of(schema.default, schema), target))
 
-def _cast(schema: Schema | None, value: Any, target: Type, *, drops_fractions: bool) -> Any:
-    if value is None:
+
+def _cast(field: TypedField, target: Type, *, drops_fractions: bool) -> Any:
+    if field.value is None:
         return None
+    # A date that becomes an integer keeps its number, but a decimal's encoding is no number at all.
+    value = field.spelled() if target is Type.STRING or field.family == "decimal" else field.value
     if not isinstance(value, Decimal | date | time) and value.__class__ not in (str, int, float, bool, bytes):
         if isinstance(simple := simplify_value(value), list | dict):
             raise InvalidValue(f"Cast transformation does not support casting from {type_name(value)}")
-        return _cast(schema, simple, target, drops_fractions=drops_fractions)
+        return _cast(field._replace(value=simple), target, drops_fractions=drops_fractions)
 
     if target is Type.STRING:
-        return format_header_value(schema, value)
-    if isinstance(value, bytes):
+        return format_header_value(field.schema if isinstance(value, float) else None, value)
+    return _to_number(field._replace(value=value), target, drops_fractions=drops_fractions)
+
+
+def _to_number(field: TypedField, target: Type, *, drops_fractions: bool) -> Any:
+    value, schema, logical = field
+    kind = meaning(logical)
+    if isinstance(value, bytes) or kind.family in ("bytes", "bits"):
         raise InvalidValue("Unexpected type in Cast transformation: bytes. Bytes can only become a string.")
     if isinstance(value, str):
-        return _from_text(value, target)
+        if kind.is_temporal:
+            raise InvalidValue(
+                "The time is an ISO 8601 string. Use TimestampConverter with target.type=unix."
+            )
+        if kind.family != "decimal" or (number := parse_decimal(value)) is None:
+            return _from_text(value, target)
+        value = number
 
     if isinstance(value, date | time):
         value = to_ms(value) // (1 if isinstance(value, datetime | time) else DAY_MS)

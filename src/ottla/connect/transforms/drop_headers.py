@@ -11,6 +11,7 @@ class DropHeaders(Transformation):
     """Removes the named headers from each record."""
 
     class_name = f"{PACKAGE}.DropHeaders"
+    uses_key = False
 
     headers: list[str] = setting(check=check_names, importance="HIGH")
     """The names of the headers to remove."""

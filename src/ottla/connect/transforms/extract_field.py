@@ -5,18 +5,22 @@ from typing import Any, Final, Literal
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
-from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
-from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
+from ottla.connect.transforms.shared.required_fields import RequiresFields
+from ottla.connect.transforms.shared.structs import require_map, require_struct
+from ottla.connect.transforms.shared.type_paths import (
+    TypesByPath,
+    types_below,
+)
 from ottla.connect.values.nulls import field_value
 
 _PURPOSE: Final = "field extraction"
 _STEP: Final = re.compile(r"`(.*?)(?<!\\)`(?=\.|\Z)|(?!`)([^.]*)", re.DOTALL)
 
 
-class ExtractField(KeyOrValue, ReadsFields):
+class ExtractField(KeyOrValue, RequiresFields):
     """Replaces the key or value with one of its fields. Nulls are passed through unchanged."""
 
     field: str
@@ -30,19 +34,32 @@ class ExtractField(KeyOrValue, ReadsFields):
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         for depth, name in enumerate(self._path, 1):
+            if schema is not None:
+                fields = {} if value is None else require_struct(schema, value, _PURPOSE)
+            elif value is not None:
+                fields = require_map(value, _PURPOSE)
+            else:
+                return None, None
+
+            present = fields if schema is None else schema.fields
+            if name not in present:
+                self.reject_missing(self.field, present, record)
+                return None, None
+
+            schema = schema and schema.fields[name]
             if schema is None:
-                value = None if value is None else require_map(value, _PURPOSE).get(name)
-                continue
-            fields = None if value is None else require_struct(schema, value, _PURPOSE)
-            if name not in schema.fields:
-                raise DataError(f"Unknown field: {self.field}")
-            schema = schema.fields[name]
-            if fields is not None:
+                value = fields[name]
+            elif value is not None:
                 replaces = self.replace_null_with_default
                 if replaces is False and depth < len(self._path):
                     replaces = True  # as in Kafka, the setting only applies to the last step
                 value = field_value(fields, name, schema, replaces)
+
+        self.found_names.add(self.field)
         return schema, value
+
+    def change_types(self, types: TypesByPath) -> TypesByPath:
+        return types_below(types, tuple(self._path))
 
 
 def _parse_path(path: str) -> list[str]:

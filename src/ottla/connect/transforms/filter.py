@@ -9,6 +9,7 @@ class Filter(Transformation):
     """Drops records. Use it with a `predicate` to drop only the records that match."""
 
     class_name = f"{PACKAGE}.Filter"
+    uses_key = False
 
     def apply(self, record: Record) -> None:
         return None

@@ -9,7 +9,9 @@ from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import require_map, require_struct, struct_like
+from ottla.connect.transforms.shared.type_paths import TypesByPath
 from ottla.connect.values.invalid_value import InvalidValue, type_name
+from ottla.connect.values.logical_types import logical_type, meaning
 from ottla.connect.values.nulls import field_value
 from ottla.connect.values.python_types import as_dict
 from ottla.connect.values.schema_cache import SchemaCache
@@ -41,6 +43,9 @@ class Flatten(KeyOrValue):
         flat_schema = self._schemas.get(schema)
         return flat_schema, self._add_fields(dict.fromkeys(flat_schema.fields), schema, value, "")
 
+    def change_types(self, types: TypesByPath) -> TypesByPath:
+        return {(self.delimiter.join(path),): logical for path, logical in types.items() if path}
+
     def _add_entries(self, flat: dict[str, Any], entries: dict[Any, Any], prefix: str) -> dict[str, Any]:
         for key, value in entries.items():
             if not isinstance(key, str):
@@ -55,7 +60,7 @@ class Flatten(KeyOrValue):
     def _add_fields(self, flat: dict[str, Any], schema: Schema, struct: Any, prefix: str) -> dict[str, Any]:
         fields = require_struct(schema, struct, _PURPOSE)
         for name, child in schema.fields.items():
-            if child.type is not Type.STRUCT:
+            if child.type is not Type.STRUCT or _is_number(child):
                 flat[self._name(prefix, name)] = field_value(fields, name, child)
             elif (value := fields.get(name)) is not None:
                 self._add_fields(flat, child, value, self._name(prefix, name))
@@ -73,7 +78,7 @@ class Flatten(KeyOrValue):
             if child.type is Type.MAP:
                 refusal = "Flatten transformation does not support MAP for record with schemas."
                 raise InvalidValue(refusal).within(name)
-            if child.type is Type.STRUCT:
+            if child.type is Type.STRUCT and not _is_number(child):
                 yield from self._leaves(field, self._name(prefix, name))
             else:
                 yield self._name(prefix, name), field
@@ -83,3 +88,8 @@ class Flatten(KeyOrValue):
         if self._names_length > _NAMES_LENGTH_MAX:
             raise DataError(f"The flattened names would exceed {_NAMES_LENGTH_MAX} characters.")
         return f"{prefix}{self.delimiter}{name}" if prefix else name
+
+
+def _is_number(struct: Schema) -> bool:
+    """Return whether a struct holds one decimal, whose scale and unscaled bytes mean nothing apart."""
+    return meaning(logical_type(struct)).family == "decimal"

@@ -5,11 +5,13 @@ from typing import Any, Literal
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
-from ottla.connect.api.records import Header, Record
+from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema
 from ottla.connect.transforms.shared.checks import check_has_entries
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
+from ottla.connect.transforms.shared.type_paths import TypesByPath, types_without
+from ottla.connect.transforms.shared.typed_field import TypedField
 from ottla.connect.values.hash_map import hash_map_with_changes
 from ottla.connect.values.schema_cache import SchemaCache
 
@@ -35,18 +37,19 @@ class HeaderFrom(KeyOrValue, ReadsFields):
         )
 
     def apply(self, record: Record) -> Record:
-        schema, value = (
-            (record.key_schema, record.key) if self.is_for_key else (record.value_schema, record.value)
-        )
+        schema, value = self.part_of(record)
         fields = self.fields_of(schema, value, self._purpose) if schema else require_map(value, self._purpose)
 
-        headers = list(record.headers)
+        types = self.header_types(record)
+        added = []
         for name, header in zip(self.fields, self.headers, strict=True):
             if schema is not None and name not in schema.fields:
                 raise DataError(f"Field does not exist: {name}")
-            headers.append(Header(header, fields.get(name), schema and schema.fields[name]))
+            field = TypedField.of(fields.get(name), schema and schema.fields[name], types.get((name,)))
+            added.append(field.as_header(header))
 
-        return super().apply(record).replace(headers=tuple(headers))
+        changed = super().apply(record)
+        return changed.replace(headers=(*changed.headers, *added))
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         if schema is None:
@@ -54,6 +57,9 @@ class HeaderFrom(KeyOrValue, ReadsFields):
         if self.operation == "copy":
             return schema, value
         return self._schemas.get(schema), self._kept(self.fields_of(schema, value, self._purpose))
+
+    def change_types(self, types: TypesByPath) -> TypesByPath:
+        return types if self.operation == "copy" else types_without(types, self.fields)
 
     def _kept(self, fields: dict[str, Any]) -> dict[str, Any]:
         return {

@@ -5,6 +5,7 @@ from typing import Any
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.type_paths import TypesByPath, types_nested
 from ottla.connect.values.schema_cache import SchemaCache
 
 
@@ -19,3 +20,6 @@ class HoistField(KeyOrValue):
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         return schema and self._schemas.get(schema), {self.field: value}
+
+    def change_types(self, types: TypesByPath) -> TypesByPath:
+        return types_nested(types, self.field)

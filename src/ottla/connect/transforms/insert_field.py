@@ -10,6 +10,10 @@ from ottla.connect.api.records import Record, SinkRecord
 from ottla.connect.api.schema import TIMESTAMP_SCHEMA, Schema, Type
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
+from ottla.connect.transforms.shared.type_paths import (
+    TypesByPath,
+    types_without,
+)
 from ottla.connect.values.hash_map import hash_map_with_changes
 from ottla.connect.values.schema_cache import SchemaCache
 from ottla.connect.values.times import timestamp_at
@@ -71,6 +75,9 @@ class InsertField(KeyOrValue, ReadsFields):
             fact = read(record)
             fields[name] = timestamp_at(fact) if field_schema.name and fact is not None else fact
         return self._schemas.get(schema), fields
+
+    def change_types(self, types: TypesByPath) -> TypesByPath:
+        return types_without(types, [name for name, _, _ in self._added])
 
 
 def _offset(record: Record) -> int:

@@ -11,6 +11,7 @@ class InsertHeader(Transformation):
     """Adds a header with a fixed value."""
 
     class_name = f"{PACKAGE}.InsertHeader"
+    uses_key = False
 
     header: str = setting(importance="HIGH")
     """The name of the header."""

@@ -12,6 +12,7 @@ class HasHeaderKey(Predicate):
     """Matches records that have a header with the given name."""
 
     class_name = f"{PACKAGE}.predicates.HasHeaderKey"
+    uses_key = False
 
     name: str = setting(check=check_not_blank)
     """The name of the header."""
@@ -24,6 +25,7 @@ class RecordIsTombstone(Predicate):
     """Matches records whose value is null."""
 
     class_name = f"{PACKAGE}.predicates.RecordIsTombstone"
+    uses_key = False
 
     def test(self, record: Record) -> bool:
         return record.value is None
@@ -38,6 +40,7 @@ class TopicNameMatches(Predicate):
     """Matches records by their topic."""
 
     class_name = f"{PACKAGE}.predicates.TopicNameMatches"
+    uses_key = False
 
     pattern: str = setting(check=_check_pattern)
     """A regular expression, in Java syntax, that must match the whole topic name."""

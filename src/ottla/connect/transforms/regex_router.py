@@ -21,6 +21,7 @@ class RegexRouter(Transformation):
     """Renames a record's topic if a regular expression matches the whole name."""
 
     class_name = f"{PACKAGE}.RegexRouter"
+    uses_key = False
 
     regex: str = setting(check=check_regex, importance="HIGH")
     """The regular expression to match, in Java syntax."""

@@ -11,6 +11,7 @@ from ottla.connect.transforms.shared.checks import check_no_empty_names, split_p
 from ottla.connect.transforms.shared.hidden_fields import HidesFields
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import require_map, struct_like
+from ottla.connect.transforms.shared.type_paths import TypesByPath
 from ottla.connect.values.hash_map import hash_map
 from ottla.connect.values.schema_cache import SchemaCache
 
@@ -38,6 +39,7 @@ class ReplaceField(KeyOrValue, HidesFields):
 
     def __post_init__(self) -> None:
         self._renames = _parse_renames(self.renames)
+        self._overwritten = set(self._renames.values()) - self._renames.keys()
         self._excluded, self._included = frozenset(self.exclude), frozenset(self.include)
         self._schemas = SchemaCache(lambda schema: struct_like(schema, self._kept(schema.fields)))
 
@@ -53,6 +55,15 @@ class ReplaceField(KeyOrValue, HidesFields):
         fields = self.fields_of(schema, value, _PURPOSE)
         self.require(self.exclude, fields, record)
         return self._schemas.get(schema), dict(self._kept(fields))
+
+    def change_types(self, types: TypesByPath) -> TypesByPath:
+        names = {path[0]: path[0] for path in types if path and path[0] not in self._overwritten}
+        old_to_new = {old: new for new, old in self._kept(names)}
+        return {
+            (old_to_new[path[0]], *path[1:]): logical
+            for path, logical in types.items()
+            if path and path[0] in old_to_new
+        }
 
     def _kept(self, fields: Mapping[str, Any]) -> list[tuple[str, Any]]:
         renames = self._renames

@@ -7,13 +7,17 @@ from typing import Any, Final, Literal
 from ottla.client.runtime.ports import wall_ms
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
+from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
 from ottla.connect.transforms.shared.date_parser import DateParser
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
+from ottla.connect.transforms.shared.type_paths import Path, TypesByPath
+from ottla.connect.transforms.shared.typed_field import TypedField
 from ottla.connect.values.hash_map import hash_map_with_changes
 from ottla.connect.values.invalid_value import InvalidValue, type_name
+from ottla.connect.values.logical_types import logical_type, meaning
 from ottla.connect.values.schema_cache import SchemaCache
 from ottla.connect.values.time_zones import LocalZone, time_zone
 from ottla.connect.values.times import timestamp_at, to_ms
@@ -27,7 +31,6 @@ _SCHEMAS: Final = {
     "Time": TIME_SCHEMA,
     "Timestamp": TIMESTAMP_SCHEMA,
 }
-_LOGICAL_NAMES: Final = (DATE_SCHEMA.name, TIME_SCHEMA.name, TIMESTAMP_SCHEMA.name)
 _UTC: Final = LocalZone("timezone", "UTC")
 _PER_SECOND: Final = {"seconds": 1, "milliseconds": 10**3, "microseconds": 10**6, "nanoseconds": 10**9}
 
@@ -41,11 +44,12 @@ class TimestampConverter(KeyOrValue, ReadsFields):
     """The type to convert to."""
     format: str = ""
     """The pattern for string timestamps, in Java's `SimpleDateFormat` syntax, such as
-    `yyyy-MM-dd'T'HH:mm:ss.SSSXXX`. Values must match all of it, and name a time that exists."""
+    `yyyy-MM-dd'T'HH:mm:ss.SSSXXX`. Values must match all of it, and name a time that exists. A field
+    whose type is a date or a time is read without the pattern."""
     unix_precision: Literal["nanoseconds", "microseconds", "milliseconds", "seconds"] = setting(
         default="milliseconds", importance="LOW"
     )
-    """The unit for Unix times. Fractions of a millisecond are dropped."""
+    """The unit for Unix times, unless a field's type has its own. Fractions of a millisecond are dropped."""
     timezone: str | None = setting(default=None, check=time_zone)
     """The time zone of dates and times without an offset, such as `Europe/Madrid`. It is needed to convert
     between those and Unix times or Timestamps."""
@@ -72,6 +76,9 @@ class TimestampConverter(KeyOrValue, ReadsFields):
             isinstance(part, PatternField) and part.letter in "zZX" for part in self._pattern
         )
         self._is_in_utc = not self._has_offset and "Z" in self._pattern[-1:]  # as in HH:mm'Z'
+        self._writes_instant = self.target_type in ("unix", "Timestamp") or (
+            self.target_type == "string" and (self._has_offset or self._is_in_utc)
+        )
 
         this_year = timestamp_at(wall_ms()).year
         self._parser = DateParser(
@@ -80,24 +87,34 @@ class TimestampConverter(KeyOrValue, ReadsFields):
             years_ahead=self.two_digit_years_ahead,
             is_date_only=self.target_type == "Date",
         )
+        self._path: Path = (self.field,) if self.field else ()
         self._schemas = SchemaCache(self._new_schema)
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         new_schema = schema and self._schemas.get(schema)
-        return new_schema, self._with_field(schema, value) if self.field else self._convert(schema, value)
+        header_type = self.header_types(record).get(self._path)
+        if self.field:
+            return new_schema, self._with_field(schema, value, header_type)
+        return new_schema, self._convert(TypedField.of(value, schema, header_type))
 
-    def _with_field(self, schema: Schema | None, value: Any) -> Any:
+    def change_types(self, types: TypesByPath) -> TypesByPath:
+        return (
+            {**types, self._path: logical_type(_SCHEMAS[self.target_type])} if self._path in types else types
+        )
+
+    def _with_field(self, schema: Schema | None, value: Any, header_type: str | None = None) -> Any:
         if value is None:
             return None
         try:
             if schema is None:
                 entries = require_map(value, _PURPOSE)
-                return hash_map_with_changes(
-                    entries, {self.field: self._convert(None, entries.get(self.field))}
-                )
+                field = TypedField.of(entries.get(self.field), None, header_type)
+                return hash_map_with_changes(entries, {self.field: self._convert(field)})
             fields = self.fields_of(schema, value, _PURPOSE)
             if self.field in schema.fields:
-                fields[self.field] = self._convert(schema.fields[self.field], fields[self.field])
+                fields[self.field] = self._convert(
+                    TypedField.of(fields[self.field], schema.fields[self.field])
+                )
         except InvalidValue as error:
             raise error.within(self.field) from None
         return fields
@@ -113,14 +130,18 @@ class TimestampConverter(KeyOrValue, ReadsFields):
             fields[self.field] = replace(target, optional=fields[self.field].optional)
         return replace(schema, fields=fields, default=self._with_field(schema, schema.default))
 
-    def _convert(self, schema: Schema | None, value: Any) -> Any:
-        if schema and schema.name not in _LOGICAL_NAMES and schema.type not in (Type.STRING, Type.INT64):
+    def _convert(self, field: TypedField) -> Any:
+        schema = field.schema
+        if schema and schema.type not in (Type.STRING, Type.INT64) and not meaning(field.logical).is_temporal:
             raise InvalidValue(f"Schema {schema.type} does not correspond to a known timestamp type format")
-        if value is None:
+        if field.value is None:
             return None
 
+        value = field.as_temporal()
+        if self.timezone != "UTC":
+            self._check_zone(field, value)
+
         moment = self._to_datetime(value)
-        # A time of day has no date on which a zone could apply.
         zone = _UTC if isinstance(value, time) else self._zone
         match self.target_type:
             case "unix":
@@ -133,8 +154,26 @@ class TimestampConverter(KeyOrValue, ReadsFields):
                 return zone.local(moment).time()
         return timestamp_at(to_ms(zone.instant(moment)))
 
+    def _check_zone(self, field: TypedField, value: Any) -> None:
+        """Stop if `timezone` can't do what the user expects. An error policy would skip every record."""
+        # As a Unix time, a time of day only counts from midnight.
+        is_clock = isinstance(value, time) and self.target_type != "unix"
+        if is_clock and (value.tzinfo is not None) != self._writes_instant:
+            raise ConnectError(
+                "A time of day has no date on which a zone could apply, so it can't gain or lose an offset. "
+                "Let format have XXX only if the time has an offset, or set timezone=UTC."
+            )
+
+        is_local_timestamp = field.family == "timestamp" and meaning(field.logical).is_local
+        if is_local_timestamp and self.timezone and not self._writes_instant:
+            raise ConnectError(
+                "The column has no zone, so timezone would have no effect. If it holds local times, remove "
+                "timezone. If it holds UTC, put another TimestampConverter first, with target.type=Timestamp "
+                "and timezone=UTC."
+            )
+
     def _for_format(self, moment: datetime, zone: LocalZone) -> datetime:
-        if not self._has_offset and not self._is_in_utc:
+        if not self._writes_instant:
             return zone.local(moment)
         return zone.instant(moment).astimezone(zone.zone if zone.name and self._has_offset else UTC)
 
@@ -149,7 +188,7 @@ class TimestampConverter(KeyOrValue, ReadsFields):
 
     def _to_ms(self, value: Any) -> int:
         if isinstance(value, datetime) and value.tzinfo is None:
-            return to_ms(value.replace(tzinfo=UTC))
+            return to_ms(value.replace(tzinfo=UTC))  # the caller removes this zone again
         if isinstance(value, date | time):
             return to_ms(value)
         if value.__class__ is int:

@@ -13,6 +13,7 @@ class TimestampRouter(Transformation):
     """Renames a record's topic based on its original name and the record's timestamp, in UTC."""
 
     class_name = f"{PACKAGE}.TimestampRouter"
+    uses_key = False
 
     topic_format: str = setting(default="${topic}-${timestamp}", importance="HIGH")
     """The new topic name, which can use the placeholders `${topic}` and `${timestamp}`."""

@@ -20,7 +20,7 @@ _TABLES = """
     create table beds (id int primary key); insert into beds select generate_series(1, 6);
     create table outbox (
         id int primary key, aggregatetype text, aggregateid text, payload text,
-        at timestamp default (now() at time zone 'UTC'), price numeric(5, 2), secret text
+        at timestamptz default now(), price numeric(5, 2), secret text
     );
     create publication dbz_publication for table beds, outbox
 """

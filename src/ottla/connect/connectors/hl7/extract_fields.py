@@ -39,6 +39,7 @@ class ExtractHl7Fields(Transformation):
 
     class_name = "ottla.connect.ExtractHl7Fields"
     plugin_version = __version__
+    uses_key = False
 
     fields: list[str] = setting(check=_paths, importance="HIGH")
     """The values to extract, as `name:path` pairs such as `family:PID-5.1,bed:PV1-3.3`. Empty values and `""`

@@ -20,6 +20,7 @@ class SetHl7Field(Transformation):
 
     class_name = "ottla.connect.SetHl7Field"
     plugin_version = __version__
+    uses_key = False  # only a source's key is checked
 
     field: str = setting(check=check_editable, importance="HIGH")
     """The path of the part to replace: `PID-5` is the whole field, and `PID-5.1` is one component.

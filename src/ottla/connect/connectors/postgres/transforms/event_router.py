@@ -4,7 +4,7 @@ import json
 import logging
 import re
 from collections.abc import Mapping
-from datetime import date
+from datetime import date, datetime
 from decimal import Decimal
 from typing import Any, ClassVar, Final, Literal
 
@@ -13,17 +13,26 @@ from ottla.config.key_rules import refused, renamed
 from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.java_worker import USE_JAVA
-from ottla.connect.api.records import Header, Record
+from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.transformation import Transformation
 from ottla.connect.transforms.regex_router import RegexRouter
 from ottla.connect.transforms.shared.checks import check_regex
+from ottla.connect.transforms.shared.type_paths import (
+    TypesByPath,
+    types_below,
+    types_by_path,
+    types_nested,
+    with_types_by_path,
+)
+from ottla.connect.transforms.shared.typed_field import TypedField
 from ottla.connect.values.debezium import DEFAULT_ROUTE_COLUMN, is_event
+from ottla.connect.values.invalid_value import InvalidValue
 from ottla.connect.values.times import to_ms
+from ottla.connect.values.type_header import KEY_HEADER, VALUE_HEADER
 from ottla.schemas.iso_times import parse_iso_timestamp
 
 _log: Final = logging.getLogger("ottla.connect")
-_PER_MS: Final = {"io.debezium.time.MicroTimestamp": 1000, "io.debezium.time.NanoTimestamp": 1_000_000}
 _TYPES: Final = {bool: Type.BOOLEAN, str: Type.STRING, float: Type.FLOAT64, int: Type.INT64}
 
 
@@ -45,6 +54,7 @@ class EventRouter(Transformation):
 
     class_name = "io.debezium.transforms.outbox.EventRouter"
     plugin_version = __version__
+    uses_key = False
     ignored_keys = ("table.json.payload.null.behavior=ignore", "table.field.additional.missing=true")
     refused_keys: ClassVar[Mapping[str, str]] = {
         **refused(
@@ -68,7 +78,10 @@ class EventRouter(Transformation):
     table_field_event_payload: str = setting(default="payload", check=check_not_empty)
     """The column to use as the record value."""
     table_field_event_timestamp: str = ""
-    """The column to use as the record timestamp. Defaults to the time at which the row was captured."""
+    """The column to use as the record timestamp. Its times must have a zone, as in `timestamptz`.
+
+    By default, a captured event has the time of its commit.
+    """
     table_fields_additional_placement: list[str] = setting(default=[], check=_placements)
     """Additional columns and their placements, such as `type:header:eventType`.
 
@@ -103,42 +116,51 @@ class EventRouter(Transformation):
             is_row = event.keys() >= {self.route_by_field, self.table_field_event_payload}
             if not is_row:
                 return record
-            return self._route(record, _Row(event, record.value_schema), record.timestamp_ms)
+            return self._route(
+                record, _Row(event, record.value_schema, types_by_path(record, VALUE_HEADER, event))
+            )
 
         if event["op"] == "u":
             self._report_update(record.topic)
         if event["op"] not in ("c", "r") or event["source"].get("snapshot") == "incremental":
             return None  # a repeated snapshot only holds rows that were already routed
 
-        row = _Row(event["after"], record.value_schema and record.value_schema.fields["after"])
-        return self._route(record, row, event.get("ts_ms"))
+        schema = record.value_schema and record.value_schema.fields["after"]
+        types = types_below(types_by_path(record, VALUE_HEADER, event), ("after",))
+        return self._route(record, _Row(event["after"], schema, types))
 
-    def _route(self, record: Record, row: "_Row", captured_ms: int | None) -> Record | None:
-        (route, _) = row[self.route_by_field]
-        (key, key_schema) = row[self.table_field_event_key]
+    def _route(self, record: Record, row: "_Row") -> Record | None:
+        route = row[self.route_by_field].spelled()
+        key = row[self.table_field_event_key]
         if route is None:
             raise DataError(f"The column {self.route_by_field} is null, so the event has no topic.")
 
-        value, schema = self._value(row, f"{record.topic}.{route}.Value")
+        value, schema, value_types = self._value(row, f"{record.topic}.{route}.Value")
         headers = [
-            Header(name, *row[column])
+            row[column].as_header(name)
             for column, placement, name in self._placements
             if placement == "header"
         ]
         partitions = [
             _partition(row, column) for column, placement, _ in self._placements if placement == "partition"
         ]
+        timestamp_ms = self._timestamp_ms(row)
 
         routed = record.replace(
             topic=str(route),
-            key=key,
-            key_schema=key_schema,
+            key=key.value,
+            key_schema=key.schema,
             value=value,
             value_schema=schema,
             partition=partitions[0] if partitions else None,
-            timestamp_ms=self._timestamp_ms(row) or captured_ms,
-            headers=(*record.headers, Header("id", *row[self.table_field_event_id]), *headers),
+            timestamp_ms=record.timestamp_ms if timestamp_ms is None else timestamp_ms,
+            headers=(*record.headers, row[self.table_field_event_id].as_header("id"), *headers),
         )
+        if record.headers and record.value_schema is None:
+            routed = with_types_by_path(
+                routed, KEY_HEADER, key.value, row.types_of(self.table_field_event_key)
+            )
+            routed = with_types_by_path(routed, VALUE_HEADER, value, value_types)
         return self._router.apply(routed)
 
     def _report_update(self, topic: str) -> None:
@@ -147,57 +169,80 @@ class EventRouter(Transformation):
             raise ConnectError(text)
         _log.log(logging.WARNING if self.table_op_invalid_behavior == "warn" else logging.ERROR, text)
 
-    def _value(self, row: "_Row", name: str) -> tuple[Any, Schema | None]:
-        value, schema = row[self.table_field_event_payload]
+    def _value(self, row: "_Row", name: str) -> tuple[Any, Schema | None, TypesByPath]:
+        """Return the event's value, with its schema, and with the types for a header if it has no schema."""
+        value, schema, _ = row[self.table_field_event_payload]
+        types = row.types_of(self.table_field_event_payload)
         if self.route_tombstone_on_empty_payload and value in (None, ""):
-            return None, None
+            return None, None, {}
         if self.table_expand_json_payload and isinstance(value, str):
             value, schema = _expand_json(value, schema)
+            types = types if isinstance(value, str) else {}
 
-        added = {
-            alias: row[column] for column, placement, alias in self._placements if placement == "envelope"
-        }
+        added = {alias: column for column, placement, alias in self._placements if placement == "envelope"}
         if not added:
-            return value, schema
+            return value, schema, types
 
-        parts = {"payload": (value, schema), **added}
-        schemas = {
-            field: field_schema for field, (_, field_schema) in parts.items() if field_schema is not None
-        }
-        struct = Schema(Type.STRUCT, name=name, fields=schemas) if len(schemas) == len(parts) else None
-        return {field: field_value for field, (field_value, _) in parts.items()}, struct
+        values, schemas, nested = (
+            {"payload": value},
+            {"payload": schema},
+            dict(types_nested(types, "payload")),
+        )
+        for alias, column in added.items():
+            values[alias], schemas[alias], _ = row[column]
+            nested |= types_nested(row.types_of(column), alias)
+        known = {field: field_schema for field, field_schema in schemas.items() if field_schema is not None}
+        return (
+            values,
+            Schema(Type.STRUCT, name=name, fields=known) if len(known) == len(values) else None,
+            nested,
+        )
 
     def _timestamp_ms(self, row: "_Row") -> int | None:
         column = self.table_field_event_timestamp
-        value, schema = row[column] if column else (None, None)
-        if value is None:
+        if not column or row[column].value is None:
             return None
 
         try:
-            if isinstance(value, str | date):
-                return to_ms(parse_iso_timestamp(value) if isinstance(value, str) else value)
-            return int(value) // _PER_MS.get((schema.name if schema else None) or "", 1)
-        except (ValueError, TypeError, OverflowError):
+            moment = row[column].as_temporal()
+            if isinstance(moment, str):
+                moment = parse_iso_timestamp(moment)
+            if not isinstance(moment, date):
+                return int(moment)
+        except (InvalidValue, ValueError, TypeError, OverflowError):
             raise DataError(
                 f"The column {column} does not hold a time. Check table.field.event.timestamp."
             ) from None
 
+        if not isinstance(moment, datetime) or moment.tzinfo is None:
+            # This is no DataError, because an error policy would then skip every event.
+            raise ConnectError(
+                f"The column {column} has no time zone, so its instant is unknown. Remove "
+                "table.field.event.timestamp to keep the record's own timestamp. You can set it again once "
+                "all pending events have a zone, as in timestamptz."
+            )
+        return to_ms(moment)
+
 
 class _Row:
-    """A row that returns each column's value together with its schema."""
+    """A row that returns each column's value together with its type. `types` are those in its header."""
 
-    def __init__(self, values: dict[str, Any], schema: Schema | None) -> None:
+    def __init__(self, values: dict[str, Any], schema: Schema | None, types: TypesByPath) -> None:
         self._values = values
         self._schemas = schema.fields if schema else {}
+        self._types = types
 
-    def __getitem__(self, column: str) -> tuple[Any, Schema | None]:
+    def __getitem__(self, column: str) -> TypedField:
         if column not in self._values:
             raise DataError(f"The row has no column {column}. Capture only the outbox, or use a predicate.")
-        return self._values[column], self._schemas.get(column)
+        return TypedField.of(self._values[column], self._schemas.get(column), self._types.get((column,)))
+
+    def types_of(self, column: str) -> TypesByPath:
+        return types_below(self._types, (column,))
 
 
 def _partition(row: _Row, column: str) -> int | None:
-    value, _ = row[column]
+    value = row[column].spelled()
     if value is not None and not re.fullmatch(r"[0-9]{1,9}", str(value)):
         raise DataError(f"The column {column} does not hold a partition number.")
     return None if value is None else int(value)

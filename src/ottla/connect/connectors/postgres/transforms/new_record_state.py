@@ -12,8 +12,17 @@ from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.transforms.shared.checks import check_no_empty_names
 from ottla.connect.transforms.shared.structs import ReadsFields
+from ottla.connect.transforms.shared.type_paths import (
+    Path,
+    TypesByPath,
+    types_below,
+    types_by_path,
+    with_types_by_path,
+)
+from ottla.connect.transforms.shared.typed_field import TypedField
 from ottla.connect.values.debezium import is_event
 from ottla.connect.values.schema_cache import SchemaCache
+from ottla.connect.values.type_header import VALUE_HEADER
 
 _ENVELOPE_FIELDS: Final = ("op", "ts_ms", "ts_us", "ts_ns")
 _TRANSACTION_FIELDS: Final = ("id", "total_order", "data_collection_order")
@@ -36,6 +45,13 @@ class _Addition(NamedTuple):
         struct = envelope.fields.get(self.struct) if envelope and self.struct else envelope
         return struct.fields.get(self.field) if struct else None
 
+    @property
+    def path(self) -> Path:
+        return (self.struct, self.field) if self.struct else (self.field,)
+
+    def typed(self, record: Record, types: TypesByPath) -> TypedField:
+        return TypedField.of(self.value(record.value), self.schema(record.value_schema), types.get(self.path))
+
 
 def _addition(text: str, prefix: str) -> _Addition:
     path, _, alias = text.partition(":")
@@ -50,6 +66,7 @@ class ExtractNewRecordState(ReadsFields):
 
     class_name = "io.debezium.transforms.ExtractNewRecordState"
     plugin_version = __version__
+    uses_key = False
     ignored_keys = ("operation.header=false",)
     refused_keys: ClassVar[Mapping[str, str]] = {
         "drop.fields.header.name": "Remove fields with the transformation ReplaceField.",
@@ -100,12 +117,14 @@ class ExtractNewRecordState(ReadsFields):
             return record
 
         is_delete = event["op"] == "d"
-        row = event["before" if is_delete else "after"]
+        part = "before" if is_delete else "after"
+        row = event[part]
         if not isinstance(row, dict) or (is_delete and self._deletes == "drop"):
             return None
 
-        added = (Header(header.name, header.value(event), header.schema(schema)) for header in self._headers)
-        record = record.replace(topic=self._topic(record, row), headers=(*record.headers, *added))
+        types = types_by_path(record, VALUE_HEADER, event) if schema is None else {}
+        added = (header.typed(record, types).as_header(header.name) for header in self._headers)
+        record = record.replace(topic=self._topic(record, part, types), headers=(*record.headers, *added))
         if is_delete and self._deletes != "rewrite":
             kept = schema.fields["after"] if schema and self._deletes != "delete-to-tombstone" else None
             return record.replace(value=None, value_schema=kept)
@@ -119,14 +138,20 @@ class ExtractNewRecordState(ReadsFields):
                 f"The row already has a field named {min(taken)}. Rename either that field or the one being "
                 "added."
             )
-        return record.replace(value=row | fields, value_schema=schema and self._schemas.get(schema))
+        record = record.replace(value=row | fields, value_schema=schema and self._schemas.get(schema))
+        if not types:
+            return record
 
-    def _topic(self, record: Record, row: dict[str, Any]) -> str:
+        row_types = dict(types_below(types, (part,)))
+        row_types |= {(field.name,): types[field.path] for field in self._fields if field.path in types}
+        return with_types_by_path(record, VALUE_HEADER, record.value, row_types)
+
+    def _topic(self, record: Record, part: str, types: TypesByPath) -> str:
         if not self.route_by_field:
             return record.topic
-        if row.get(self.route_by_field) is None:
+        if record.value[part].get(self.route_by_field) is None:
             raise DataError(f"The row's {self.route_by_field} column (route.by.field) is null or missing.")
-        return str(row[self.route_by_field])
+        return str(_Addition("", part, self.route_by_field).typed(record, types).spelled())
 
     def _row_schema(self, envelope: Schema) -> Schema:
         row = envelope.fields["after"]
