@@ -26,7 +26,7 @@ jobs:
           || '["connect", "docs", "packages", "simulation", "system", "weekly"]') }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with: { persist-credentials: false, fetch-depth: 0 } # the upgrade tests run the last release
+        with: { persist-credentials: false, fetch-depth: 0 } # the upgrade tests run earlier releases
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
       - name: Allow user namespaces, which Wine and some tests need
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

@@ -200,7 +200,7 @@ def own_fields(class_: type) -> Iterator[DocumentedField]:
         defaults = {each.name: each.default for each in fields(class_) if each.default is not MISSING}
 
     for name in inspect.get_annotations(class_):
-        if name.startswith("_"):
+        if name.startswith("_") or ":meta private:" in meanings.get(name, ""):
             continue
         is_required = defaults.get(name, ...) is ...  # a class uses `...` to raise an error of its own
         default = "" if is_required else _literal(defaults[name])

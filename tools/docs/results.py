@@ -54,7 +54,7 @@ _SUBJECTS = {
     "tests/system/monitoring": "Every alert, triggered in a real Prometheus",
     "tests/system/ports": "Denial-of-service attacks on every kind of port",
     "tests/system/tiering": "Tiered storage, including S3 and mixed clusters with Apache Kafka",
-    "tests/system/upgrade": "Data that the last release has stored, opened after an upgrade",
+    "tests/system/upgrade": "Data that earlier releases have stored, opened after an upgrade",
     "tests/system/windows": "Applications and commands on Python for Windows, under Wine",
     "tests": "All other tests",
 }

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from ottla.config.properties_file import parse_properties
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS
 from tests.docs.page import blocks
 from tests.support.paths import ROOT
 from tests.support.postgres import Database
@@ -42,7 +43,7 @@ def test_the_table_holds_the_latest_row_per_patient_and_invalid_rows_become_dead
     ana_row = (*ana, Decimal("61.50"), "Y")
     luis = ("004712", "Luis Gil", date(2001, 12, 3), None)
 
-    with deployed(tmp_path) as deployment:
+    with deployed(tmp_path, **PLAIN_CONVERTERS) as deployment:
         worker = deployment.worker
         for config in (settings(SOURCE), settings(SINK) | database.jdbc_keys()):
             worker.put(config.pop("name"), config.pop("connector.class"), **config)
@@ -75,10 +76,9 @@ def test_times_in_a_local_format_keep_their_time_zone(
         "3,,,\n"
     )
 
-    with deployed(tmp_path) as deployment:
-        plain_json = {f"{part}.converter.schemas.enable": "false" for part in ("key", "value")}
+    with deployed(tmp_path, **PLAIN_CONVERTERS) as deployment:
         for config in (source, settings(SINK) | database.jdbc_keys()):
-            deployment.worker.put(config.pop("name"), config.pop("connector.class"), **config | plain_json)
+            deployment.worker.put(config.pop("name"), config.pop("connector.class"), **config)
         deployment.worker.expect(
             lambda: database.execute("select born, discharged, weight_kg from patients order by id"),
             equals=[

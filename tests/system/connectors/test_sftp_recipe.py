@@ -11,6 +11,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS
 from tests.docs.page import blocks
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
@@ -79,7 +80,7 @@ def test_each_complete_file_is_fetched_delivered_and_moved(outbox: Path, tmp_pat
 
     config = dict(line.split("=", 1) for line in SOURCE.split())
     finished = tmp_path / config["finished.path"]
-    with deployed(tmp_path) as deployment:
+    with deployed(tmp_path, **PLAIN_CONVERTERS) as deployment:
         worker = deployment.worker
         worker.put(config.pop("name"), config.pop("connector.class"), **config)
         worker.expect(lambda: len(list(finished.iterdir())), equals=4)
