@@ -1,5 +1,6 @@
 """Parses and compares schemas of any format."""
 
+from collections.abc import Iterable, Iterator
 from importlib import import_module
 from typing import Final
 
@@ -45,3 +46,14 @@ def compare(reader: Parsed, writer: Parsed, budget: Budget, *, is_lenient: bool 
         return list(module.compare(reader.model, writer.model, budget, **options))
     except RecursionError:
         raise InvalidSchema(_TOO_DEEP) from None
+
+
+def compare_with_history(
+    new: Parsed, earlier: Iterable[tuple[int, Parsed]], budget: Budget
+) -> Iterator[tuple[int, Conflict]]:
+    """Yield the conflicts that no pair of versions shows, each with its version. Raises InvalidSchema."""
+    if new.kind == "PROTOBUF":
+        files = ((number, old.model) for number, old in earlier if old.kind == new.kind)
+        yield from import_module("ottla.schemas.protobuf.removed_numbers").reused_numbers(
+            new.model, files, budget
+        )

@@ -6,7 +6,7 @@ from itertools import islice
 from ottla.schemas.assumptions import CONFLICTS_MAX
 from ottla.schemas.conflicts import Budget
 from ottla.schemas.errors import InvalidSchema
-from ottla.schemas.formats import compare
+from ottla.schemas.formats import compare, compare_with_history
 from ottla.schemas.parsed import Parsed
 from ottla.schemas.schema import SchemaDefinition, Version
 from ottla.schemas.subjects.config import Config
@@ -57,12 +57,9 @@ def conflicts_with_history(
 
     `earlier` has the versions with their numbers, newest first. Raises InvalidSchema.
     """
-    if new.kind != "PROTOBUF" or config.level == "NONE":
+    if config.level == "NONE":
         return []
-    from ottla.schemas.protobuf.removed_numbers import reused_numbers  # needs optional dependencies
-
-    files = ((number, old.model) for number, old in earlier if old.kind == new.kind)
-    conflicts = islice(reused_numbers(new.model, files, budget), CONFLICTS_MAX)
+    conflicts = islice(compare_with_history(new, earlier, budget), CONFLICTS_MAX)
     return [conflict.describe(f"version {number}", is_reader_new=True) for number, conflict in conflicts]
 
 
