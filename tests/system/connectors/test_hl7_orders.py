@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from ottla.config.properties_file import parse_properties
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS
 from tests.connect.connectors.hl7.samples import ack, control_id, receiver
 from tests.docs.page import blocks
 from tests.support.paths import ROOT
@@ -29,7 +30,7 @@ def test_each_row_arrives_as_an_escaped_message(database: Database, tmp_path: Pa
     database.execute(INSERT, "4711", "Pérez & Gil", "Ana", "K", "2026-02-11 21:30:15+01")
     database.execute(INSERT, "4711", "Doe|^~\\", None, "K", "2026-02-11 21:31:00+01")
 
-    with receiver(accept) as port, deployed(tmp_path) as deployment:
+    with receiver(accept) as port, deployed(tmp_path, **PLAIN_CONVERTERS) as deployment:
         source = parse_properties(SOURCE.encode()) | database.jdbc_keys()
         sink = parse_properties(SINK.encode()) | {"host": "127.0.0.1", "port": str(port)}
         for config in (source, sink):

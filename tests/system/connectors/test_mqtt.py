@@ -150,9 +150,33 @@ def test_a_payload_in_the_wrong_format_does_not_affect_other_messages(
         assert [each.value for each in source.failed_records] == wrong
 
 
-def test_mqtt_5_delivers_a_retained_message_once(server: Mosquitto, device: Device, name: str) -> None:
+def test_a_session_from_version_3_1_1_continues_with_the_default_version(
+    server: Mosquitto, device: Device, name: str
+) -> None:
     device.publish(name, [b"old"], retain=True)
-    with subscribed(server, name, {"mqtt.version": "5"}) as source:
+    with subscribed(server, name, {"mqtt.version": "3.1.1"}) as source:
+        assert values(source, 1) == [b"old"]
+        wait_until(lambda: f"Received PUBACK from {name}" in server.log)
+    device.publish(name, [b"queued"])
+
+    with subscribed(server, name, {}) as source:
+        wait_until(lambda: server.log.count(f"Sending SUBACK to {name}"), equals=2)
+        device.publish(name, [b"new"])
+        assert values(source, 2) == [b"queued", b"new"]
+
+
+def test_an_invalid_message_does_not_block_other_devices_by_default(
+    server: Mosquitto, device: Device, name: str
+) -> None:
+    with subscribed(server, name, {"mqtt.payload.format": "json", "value.converter": JSON}) as source:
+        device.publish(name, [b"{", b"72"])
+        assert values(source, 1) == [72]
+        assert [each.value for each in source.failed_records] == [b"{"]
+
+
+def test_a_retained_message_is_delivered_once(server: Mosquitto, device: Device, name: str) -> None:
+    device.publish(name, [b"old"], retain=True)
+    with subscribed(server, name, {}) as source:
         assert values(source, 1) == [b"old"]
         wait_until(lambda: f"Received PUBACK from {name}" in server.log)
         source.restart()
@@ -272,6 +296,15 @@ def test_a_device_cannot_forge_source_headers(server: Mosquitto, device: Device,
     assert [each.value for each in record.headers if each.key == "mqtt.topic"] == [name]
 
 
+def test_a_device_cannot_forge_a_type_header(server: Mosquitto, device: Device, name: str) -> None:
+    properties = Properties(PacketTypes.PUBLISH)  # type: ignore[no-untyped-call]
+    properties.UserProperty = ("__ottla.key.types", "=date")
+    with subscribed(server, name, {"mqtt.version": "5"}) as source:
+        device.publish(name, [b"72"], properties=properties)
+        (record,) = source.read(1)
+    assert record.headers[-1].key == "user.__ottla.key.types"
+
+
 def test_a_new_filter_is_subscribed_before_the_old_one_is_unsubscribed(server: Mosquitto, name: str) -> None:
     async def change() -> None:
         subscriber = Subscriber()
@@ -327,7 +360,7 @@ def test_records_are_not_marked_invalid_if_the_server_disconnects_on_every_messa
     tmp_path: Path, name: str
 ) -> None:
     async def publish(uri: str) -> None:
-        keys = MqttConfig.from_properties({"mqtt.server.uri": uri})
+        keys = MqttConfig.from_properties({"mqtt.server.uri": uri, "mqtt.version": "3.1.1"})
         with closing(Publisher(keys, name, 1, retains=True, has_topic_per_key=False)) as publisher:
             await publisher.publish([(name, bytes(100_000))])
 

@@ -11,6 +11,7 @@ import pytest
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS
 from tests.docs.page import blocks
 from tests.support.paths import ROOT
 from tests.system.connectors.deployment import OUTAGES, Deployment, deployed
@@ -24,7 +25,7 @@ _SAVES_AT_ONCE = ("autosave_on_changes true", "log_type subscribe", "log_type un
 
 @pytest.fixture(scope="module")
 def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
-    with deployed(tmp_path_factory.mktemp("deployment")) as started:
+    with deployed(tmp_path_factory.mktemp("deployment"), **PLAIN_CONVERTERS) as started:
         yield started
 
 
@@ -100,7 +101,10 @@ def test_a_misbehaving_device_does_not_stop_the_first_documented_example(
     unreadable.UserProperty = ("unit", "\ufeffbpm")
     with (
         deployed(
-            tmp_path, "auto.create.topics.enable=false", exactly_once_source_support=exactly_once
+            tmp_path,
+            "auto.create.topics.enable=false",
+            exactly_once_source_support=exactly_once,
+            **PLAIN_CONVERTERS,
         ) as own,
         Mosquitto(tmp_path, PAGE[2], *_SAVES_AT_ONCE) as server,
         Device(server.port) as device,

@@ -18,6 +18,7 @@ from ottla.connect.core.task_spec import TaskProgress, TaskSpec
 from ottla.connect.tasks.connector_calls import ConnectorCalls
 from ottla.connect.tasks.dead_letters import DeadLetters
 from ottla.connect.tasks.failed_records import FailedRecords
+from ottla.connect.tasks.former_dead_letters import FormerDeadLetters, HasFormerDeadLetters
 from ottla.connect.tasks.pipeline import Pipeline
 from ottla.connect.tasks.steps import PendingOperations
 from ottla.connect.tasks.topic_creation import TopicCreation
@@ -125,7 +126,16 @@ class BaseRunner(ABC):
     def _follow_replays(self, producer: Producer, target: ReplayTarget) -> None:
         """Handle replay requests in the background, using the dead letter producer's credentials."""
         letters = self._dead_letters
-        self._spawn(follow_requests(cluster_of(producer).settings, letters.topic, letters.reader, target))
+        settings = cluster_of(producer).settings
+        self._spawn(follow_requests(settings, letters.topic, letters.reader, target))
+
+        source = self._configured.connector
+        if (
+            letters.is_default
+            and isinstance(source, HasFormerDeadLetters)
+            and source.former_dead_letter_topic != letters.topic
+        ):
+            self._spawn(FormerDeadLetters(source, target).follow(settings, letters.reader))
 
     # --- shutdown --------------------------------------------------------------------------------
 

@@ -47,6 +47,8 @@ class DeadLetters:
     ) -> None:
         self.topic = config.errors_deadletterqueue_topic_name
         """The dead letter topic, or an empty string if none is configured."""
+        self.is_default = "errors.deadletterqueue.topic.name" not in spec.properties
+        """Whether the connector chose `topic`, rather than its user."""
         self._has_context = config.errors_deadletterqueue_context_headers_enable
         self.reader = reader_name("sink" if isinstance(config, SinkConfig) else "source", spec.id.connector)
         self.has_replays = bool(self.topic) and self._has_context and config.errors_tolerance == "all"

@@ -1,4 +1,4 @@
-"""Which MQTT version the sink uses with a server that doesn't support version 5."""
+"""Which MQTT version the connectors use with a server that doesn't support version 5."""
 
 import asyncio
 from contextlib import closing, suppress
@@ -91,6 +91,14 @@ def test_a_configured_version_is_the_only_one_that_is_tried() -> None:
     assert server.levels == [4, 5]
 
 
-def test_the_source_defaults_to_version_3_1_1() -> None:
-    (server := OldServer(b"")).connect(source)
-    assert server.levels == [4]
+@pytest.mark.parametrize("refusal", [WRONG_LEVEL_IN_3_1_1, WRONG_LEVEL_IN_5, WRONG_CLIENT_ID_IN_3_1_1, b""])
+def test_the_source_falls_back_however_the_server_rejects_version_5(refusal: bytes, caplog) -> None:
+    (server := OldServer(refusal)).connect(source)
+    assert server.levels == [5, 4]
+    assert "retained messages" in caplog.text
+
+
+def test_the_source_does_not_repeat_a_failed_login() -> None:
+    with pytest.raises(ConnectError, match=r"mqtt\.username"):
+        (server := OldServer(NOT_AUTHORIZED_IN_5)).connect(source)
+    assert server.levels == [5]

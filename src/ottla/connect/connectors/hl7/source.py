@@ -17,6 +17,7 @@ from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError, DataError, TaskStopped
 from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.connectors.dead_letter_topic import default_dead_letter_topic
 from ottla.connect.connectors.hl7.acknowledgements import (
     Mode,
     acknowledge,
@@ -57,7 +58,8 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     """Receives HL7 v2 messages over MLLP, and acknowledges each one once it is stored in Kafka.
 
     The record value is the message in JSON form, and the `hl7.type` header holds its type, such as `ADT^A01`.
-    Rejected messages go to a dead-letter queue, which is the topic `TOPIC.failed` by default.
+    Rejected messages go to a dead-letter queue, which is the topic `TOPIC.failed` by default, or
+    `dlq.CONNECTOR` if the source has transformations.
     """
 
     class_name = "ottla.connect.MllpSource"
@@ -109,9 +111,16 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
 
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
-        topic = properties.get("topic", "").strip()
+        topic = f"{properties.get('topic', '').strip()}.failed"
+        if properties.get("transforms", "").strip():
+            topic = default_dead_letter_topic(properties)
         reason = "MllpSource needs dead letters, because many senders never resend a rejected message"
-        return with_dead_letters(properties, f"{topic}.failed", reason)
+        return with_dead_letters(properties, topic, reason)
+
+    @property
+    def former_dead_letter_topic(self) -> str:
+        """The default without transformations, whose dead letters stay replayable once there are some."""
+        return f"{self.topic}.failed"
 
     @property
     def only_topic(self) -> str:

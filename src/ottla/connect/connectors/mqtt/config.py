@@ -1,7 +1,7 @@
 """Settings shared by the MQTT source and sink. The names match Confluent's connectors."""
 
 from pathlib import Path
-from typing import ClassVar, Final, Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 from urllib.parse import urlsplit
 
 from ottla.config.key_rules import refused
@@ -54,9 +54,6 @@ def _check_user(name: str) -> None:
 class MqttConfig(TlsClientConfig):
     """The settings for connecting to an MQTT server."""
 
-    default_versions: ClassVar[tuple[str, ...]] = ("3.1.1",)
-    """The protocol versions to try, in order, if `mqtt.version` isn't set."""
-
     mqtt_server_uri: list[str] = setting(syntax="URL", importance="HIGH")
     """The server, as `tcp://HOST:PORT`, or `ssl://HOST:PORT` for TLS. If you list several servers from one
     cluster, they are tried in turn."""
@@ -65,10 +62,7 @@ class MqttConfig(TlsClientConfig):
     mqtt_password: Secret | None = None
     """The password for authentication."""
     mqtt_version: Literal["3.1.1", "5"] | None = None
-    """The MQTT protocol version. Choose 5 if your server supports it.
-
-    By default, the source uses 3.1.1, and the sink uses 5 unless the server refuses that version.
-    """
+    """The MQTT protocol version. Defaults to 5, or to 3.1.1 if the server refuses that version."""
     mqtt_client_id: str | None = setting(default=None, check=check_text)
     """The client id of the first task.
 

@@ -35,8 +35,9 @@ _ADVICE_BY_REFUSAL: Final = {
     0x87: _LOGIN,
 }
 _FALLBACK: Final = (
-    "%s refuses MQTT 5, so the sink uses 3.1.1, which can't report a forbidden message. Check the user's "
-    "permissions, and set mqtt.version=3.1.1."
+    "%s refuses MQTT 5, so the connector uses 3.1.1. That version can't report a forbidden message to a "
+    "sink, and repeats retained messages whenever a source reconnects. To accept this, set "
+    "mqtt.version=3.1.1."
 )
 
 
@@ -153,6 +154,7 @@ class Connection:
         """The limits that an MQTT 5 server has announced."""
         self.error: ConnectError | None = None
 
+        self._has_response = False
         self._changed = asyncio.Event()
         self._socket: Any = None
         self._is_reading = self._is_writing = False
@@ -163,6 +165,11 @@ class Connection:
     def session_expiry_s(self) -> int:
         """How long the server keeps a persistent session. Only an MQTT 5 server can announce a limit."""
         return getattr(self.limits, "SessionExpiryInterval", NEVER_EXPIRES)
+
+    @property
+    def was_dropped(self) -> bool:
+        """Whether the server ended the connection without a valid response to CONNECT."""
+        return self.error is not None and not self._has_response
 
     async def open(self, server: Server) -> None:
         """Connect and authenticate, raising Retry or ConnectError on failure."""
@@ -247,7 +254,8 @@ class Connection:
         client = self.client
         self._socket = client.socket()
         if self._socket is None:
-            raise Retry(f"{self.name} closed the connection.{self._version_advice}")
+            self.error = Retry(f"{self.name} closed the connection.{self._version_advice}")
+            raise self.error
 
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         client.on_connect = self._on_connect
@@ -288,7 +296,8 @@ class Connection:
     @property
     def _version_advice(self) -> str:
         """A sentence to append to a failure that an unsupported protocol version could explain."""
-        if self.has_session is not None:
+        is_fallback = not (self.is_version_5 or self._config.mqtt_version)
+        if self.has_session is not None or is_fallback:
             return ""
         used, other = ("5", "3.1.1") if self.is_version_5 else ("3.1.1", "5")
         return f" If it doesn't support MQTT {used}, set mqtt.version={other}."
@@ -319,6 +328,7 @@ class Connection:
     def _on_connect(
         self, _client: Client, _data: None, flags: ConnectFlags, reason: ReasonCode, limits: Properties | None
     ) -> None:
+        self._has_response = True
         if reason.is_failure:
             text = f"{self.name} refused the connection: {reason}.{_redirection(limits)}"
             if reason.value == _UNSUPPORTED_VERSION:
@@ -372,13 +382,20 @@ def _redirection(properties: Properties | None) -> str:
 
 
 async def connect(
-    config: MqttConfig, client_id: str, *, is_clean: bool, prepare: Callable[[Connection], object]
+    config: MqttConfig,
+    client_id: str,
+    *,
+    is_clean: bool,
+    prepare: Callable[[Connection], object],
+    falls_back_if_dropped: bool = False,
 ) -> Connection:
     """Try each configured server in turn, and return the first connection that succeeds.
 
     Args:
         prepare: Installs the callbacks before connecting. They can't be installed afterwards, because the
             server starts sending a resumed session's messages immediately.
+        falls_back_if_dropped: Whether to try 3.1.1 if the server just closes the connection, as some old ones
+            do. An outage looks the same, so this doesn't suit a sink, for which 3.1.1 can lose messages.
 
     Raises:
         Retry: If no server is available.
@@ -391,14 +408,15 @@ async def connect(
         try:
             await connection.open(server)
         except BaseException as error:
+            is_dropped = falls_back_if_dropped and connection.was_dropped and isinstance(error, Retry)
             connection.close()
-            if not (fallbacks and isinstance(error, _VersionRefused)):
+            if not (fallbacks and (is_dropped or isinstance(error, _VersionRefused))):
                 raise
+            connection = await connect_to(server, *fallbacks)
             _log.warning(_FALLBACK, connection.name)
-            return await connect_to(server, *fallbacks)
         return connection
 
-    versions = [config.mqtt_version] if config.mqtt_version else config.default_versions
+    versions = [config.mqtt_version] if config.mqtt_version else ["5", "3.1.1"]
     *others, last = config.servers
     for server in others:
         with suppress(Retry):

@@ -12,6 +12,7 @@ from paho.mqtt.client import MQTTMessage
 from ottla import __version__
 from ottla.connect import ConnectError, Header, Schema, Source, SourceRecord, Type, setting
 from ottla.connect.api.connector import SelfReconnecting
+from ottla.connect.connectors.dead_letter_topic import default_dead_letter_topic
 from ottla.connect.connectors.mqtt.config import REFUSED_KEYS, MqttConfig
 from ottla.connect.connectors.mqtt.losses import Losses
 from ottla.connect.connectors.mqtt.subscriber import Subscriber
@@ -38,6 +39,11 @@ _QUIET_S: Final = 2.0
 """A session without subscriptions is considered drained once the server has been silent for this long."""
 
 
+def _is_reserved(header: str) -> bool:
+    """Return whether a device may not set a header. A type header would change what its record means."""
+    return header in _OWN_HEADERS or header.startswith("__ottla.")
+
+
 def _check_filters(filters: list[str]) -> None:
     for topic_filter in filters or [""]:
         check_filter(topic_filter)
@@ -58,7 +64,10 @@ def _check_qos(qos: int) -> None:
 
 
 class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
-    """Subscribes to [MQTT](../connectors/mqtt.md) topics, acknowledging messages once they are in Kafka."""
+    """Subscribes to [MQTT](../connectors/mqtt.md) topics, acknowledging messages once they are in Kafka.
+
+    Invalid messages go to a dead-letter queue, which is the topic `dlq.CONNECTOR` by default.
+    """
 
     class_name = "io.confluent.connect.mqtt.MqttSourceConnector"
     plugin_version = __version__
@@ -81,13 +90,24 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
     mqtt_payload_format: Literal["bytes", "text", "json"] = "bytes"
     """How to decode the payload before it is passed to transformations and the converter.
 
-    The `bytes` format requires `ByteArrayConverter`.
+    The default converter and `ByteArrayConverter` write `bytes` unchanged.
     """
     mqtt_qos: int = setting(default=1, type="INT", at_least=0, at_most=2, check=_check_qos)
     """The MQTT quality of service: 1 for at-least-once delivery, or 0 for at-most-once delivery."""
     mqtt_clean_session_enabled: bool = False
     """Whether to use a clean session, in which case the server drops all messages while the task is
     disconnected."""
+
+    @classmethod
+    def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
+        """Keep invalid messages as dead letters, because stopping at one would block all devices."""
+        defaults = {
+            "errors.tolerance": "all",
+            "errors.deadletterqueue.topic.name": default_dead_letter_topic(properties),
+        }
+        complete = defaults | properties
+        is_kept = complete["errors.deadletterqueue.topic.name"].strip()
+        return complete if is_kept and complete["errors.tolerance"].strip().lower() == "all" else properties
 
     def split(self, tasks_max: int) -> Sequence[Mapping[str, str]]:
         return [{}] * (tasks_max if any(map(is_shared, self.mqtt_topics)) else 1)
@@ -173,7 +193,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
         headers = (origin, *_flag_headers(message.qos, bool(message.retain), bool(message.dup)))
         if (properties := message.properties) is not None:
             headers += tuple(
-                Header(f"user.{name}" if name in _OWN_HEADERS else name, text, _TEXT)
+                Header(f"user.{name}" if _is_reserved(name) else name, text, _TEXT)
                 for name, text in getattr(properties, "UserProperty", ())
             )
 

@@ -31,7 +31,9 @@ class Subscriber:
         """The filter and QoS of each request that the server hasn't answered yet, by packet id."""
 
     async def open(self, config: MqttConfig, client_id: str, *, is_clean: bool) -> None:
-        self.connection = await connect(config, client_id, is_clean=is_clean, prepare=self._prepare)
+        self.connection = await connect(
+            config, client_id, is_clean=is_clean, prepare=self._prepare, falls_back_if_dropped=True
+        )
 
     def subscribe(self, filters: Sequence[str], qos: int, *, obsolete: Collection[str]) -> None:
         """Change the subscriptions, without waiting for the server's response.
