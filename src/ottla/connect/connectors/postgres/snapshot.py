@@ -199,6 +199,9 @@ class Snapshot:
 
     async def batches(self) -> AsyncGenerator[list[SourceRecord], None]:
         ((xid, now_us),) = await self._session.query(_NOW)
+        timestamp_ms = self.progress.next_timestamp_ms(now_us, wall_ms())
+        self.progress = self.progress._replace(timestamp_ms=timestamp_ms)
+
         for number, part in enumerate(self._parts, 1):
             is_first = part is self._parts[0] and not self.progress.table_oid
             marker = "first" if is_first else "first_in_data_collection"
@@ -214,7 +217,8 @@ class Snapshot:
                     if is_end and row is rows[-1]:
                         marker, progress = self._end_of(part, marker)
                     change = TableChange("r", part.table.relation.oid, None, row)
-                    place = Place(self.position, xid, now_us, snapshot="incremental" if is_repeat else marker)
+                    kind = "incremental" if is_repeat else marker
+                    place = Place(self.position, xid, now_us, snapshot=kind, timestamp_ms=timestamp_ms)
                     records += self._events.of(part.table, change, place, progress.offset())
                     marker = "true"
                 if is_end or not part.is_undivided:

@@ -193,9 +193,9 @@ class Stream:
         self._transaction = _Transaction(begin)
         self._advance_to(begin.commit_lsn)
         if not self._is_at_end:  # otherwise the transaction belongs to the stream after the snapshot
-            self._remember(
-                self._history.last_commit._replace(lsn=begin.commit_lsn, committed_us=begin.committed_us)
-            )
+            commit = self._history.last_commit._replace(lsn=begin.commit_lsn, committed_us=begin.committed_us)
+            timestamp_ms = self.progress.next_timestamp_ms(begin.committed_us, self._events.now_us // 1000)
+            self.progress = self.progress._replace(last_commit=commit, timestamp_ms=timestamp_ms)
 
     def _advance_to(self, position: int) -> None:
         if self._end_lsn is not None and position >= self._end_lsn:
@@ -217,7 +217,14 @@ class Stream:
         records, self.progress = await self._changes.handle(
             self._relations.by_oid[change.oid],
             change,
-            place=Place(lsn, xid, committed_us, self._previous_commit_lsn, transaction.origin),
+            place=Place(
+                lsn,
+                xid,
+                committed_us,
+                self._previous_commit_lsn,
+                transaction.origin,
+                timestamp_ms=self.progress.timestamp_ms,
+            ),
             progress=self.progress.at(commit_lsn, transaction.changes),
         )
         return records

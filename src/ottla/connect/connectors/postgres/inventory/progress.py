@@ -64,12 +64,18 @@ class CaptureProgress(NamedTuple):
     """The oids of the outboxes that have stopped capture, until they are captured. See `outboxes.py`."""
     early_events: int = 0
     """How many outbox rows that no snapshot has read have had their insert sent, but not yet their delete."""
+    timestamp_ms: int = 0
+    """The timestamp for the records of the current transaction or snapshot."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:
         """Parse a source offset, raising ConnectError if it is invalid."""
         numbers = [offset.get("position"), offset.get("changes", 0), offset.get("snapshot_table", 0)]
-        numbers += [offset.get("_checked_xid", 0), offset.get("_early_events", 0)]
+        numbers += [
+            offset.get("_checked_xid", 0),
+            offset.get("_early_events", 0),
+            offset.get("_timestamp_ms", 0),
+        ]
         try:
             last_key = msgspec.json.decode(offset.get("_last_key", "[]"), type=tuple[KeyPart, ...])
             gaps = msgspec.json.decode(offset.get("_gaps", "[]"), type=tuple[Gap, ...])
@@ -102,6 +108,7 @@ class CaptureProgress(NamedTuple):
             matched=matched,
             stopped=stopped,
             early_events=offset.get("_early_events", 0),
+            timestamp_ms=offset.get("_timestamp_ms", 0),
         )
 
     def at(self, position: int, changes: int) -> "CaptureProgress":
@@ -110,6 +117,14 @@ class CaptureProgress(NamedTuple):
         This method runs for every change, so it avoids the slow `_replace`.
         """
         return CaptureProgress(position, changes, *self[2:])
+
+    def next_timestamp_ms(self, committed_us: int, now_ms: int) -> int:
+        """Return the timestamp for the records of the next transaction or snapshot.
+
+        A commit can be older than the snapshot or the commit before it, and Streams would treat its records
+        as late. The worker's clock is the upper limit, because brokers reject timestamps in the future.
+        """
+        return min(max(self.timestamp_ms, committed_us // 1000), now_ms)
 
     def has_passed(self, oid: int) -> bool:
         """Return whether the running snapshot has no more rows to read from a table."""
@@ -135,6 +150,7 @@ class CaptureProgress(NamedTuple):
             "changes": self.changes,
             "_inventory": self.inventory,
             "_checked_xid": self.checked_xid,
+            "_timestamp_ms": self.timestamp_ms,
         }
 
         if self.table_oid is not None:

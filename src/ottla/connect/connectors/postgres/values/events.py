@@ -27,6 +27,8 @@ class Place(msgspec.Struct, frozen=True):
     previous_commit_lsn: int | None = None
     origin: Origin | None = None
     snapshot: str = "false"
+    timestamp_ms: int | None = None
+    """The records' timestamp. Unlike `committed_us`, it never goes back, and is never in the future."""
 
 
 class Events:
@@ -112,6 +114,7 @@ class Events:
                     key_schema=None if key is None else table.key_schema,
                     value=self._envelope(table, op, before, after, place),
                     value_schema=table.envelope_for(before, after),
+                    timestamp_ms=place.timestamp_ms,
                     headers=headers + self._headers,
                     source_partition=self.partition,
                     is_topic_from_sender=True,  # the topic comes from a table name that users choose
