@@ -102,7 +102,7 @@ CHANGES: Final = (
     "insert into last values (1)",
 )
 CASES: Final = {
-    "plain": {"interval.handling.mode": "numeric"},
+    "plain": {"interval.handling.mode": "numeric", "unavailable.value.placeholder": PLACEHOLDER},
     "modes": {
         "table.include.list": r"public\.(kinds|pairs|beds)",
         "column.exclude.list": r"public\.beds\.note",

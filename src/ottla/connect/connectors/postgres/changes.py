@@ -24,7 +24,11 @@ from ottla.connect.connectors.postgres.database.batch_session import BatchSessio
 from ottla.connect.connectors.postgres.inventory.later_snapshots import apply_signal
 from ottla.connect.connectors.postgres.inventory.outboxes import count_unread_event
 from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
-from ottla.connect.connectors.postgres.large_values import lacks_values, with_current_values
+from ottla.connect.connectors.postgres.large_values import (
+    LargeValues,
+    omitted_columns,
+    with_placeholder_warning,
+)
 from ottla.connect.connectors.postgres.relations import StreamedTable
 from ottla.connect.connectors.postgres.row_lookup import is_in_table
 from ottla.connect.connectors.postgres.snapshot import Snapshot
@@ -46,6 +50,7 @@ class ChangeHandler:
         self._events = events
         self._queries = queries
         self._snapshot = snapshot
+        self.large_values = LargeValues(queries)
 
     async def handle(
         self, streamed: StreamedTable, change: TableChange, *, place: Place, progress: CaptureProgress
@@ -66,17 +71,29 @@ class ChangeHandler:
         if change.op == "t" and "t" in self._config.skipped_operations:
             progress = progress.with_gap(name, "it was truncated, and skipped.operations has t")
 
-        change = completed(change)
+        message = change
+        change = completed(message)
         if streamed.has_deferrable_key and table.changes_key(change):
             progress = progress.with_gap(name, "its deferrable key was updated, so a copy may lack rows")
-        if lacks_values(table, change):
-            change = await with_current_values(await self._queries.get(), table, change, place.xid)
 
         skips_new_row = await self._is_left_to_snapshot(streamed, change, xid=place.xid, progress=progress)
         if streamed.is_outbox and not skips_new_row and await self._is_unread(streamed, change, progress):
             progress = count_unread_event(name, change.op, progress)
+
+        if not skips_new_row and omitted_columns(table, change):
+            rereads = self._rereads(streamed, change)
+            if rereads or table.changes_key(change):
+                change = await self.large_values.fill(table, message, place.xid)
+            if rereads and omitted_columns(table, change):
+                progress = with_placeholder_warning(progress, table)
+
         operations = _REMOVALS if skips_new_row else _ALL_OPERATIONS
         return self._events.of(table, change, place, progress.offset(), operations), progress
+
+    def _rereads(self, streamed: StreamedTable, change: TableChange) -> bool:
+        """Return whether a change reaches readers that don't expect a placeholder."""
+        is_dropped = streamed.is_routed or change.op in self._config.skipped_operations
+        return self._config.unavailable_value_placeholder is None and not is_dropped
 
     async def _is_left_to_snapshot(
         self, streamed: StreamedTable, change: TableChange, *, xid: int, progress: CaptureProgress

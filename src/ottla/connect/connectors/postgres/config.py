@@ -1,7 +1,7 @@
 """Settings for `PostgresConnector`."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import field
 from pathlib import Path
 from typing import Final, Literal, Self
@@ -13,7 +13,7 @@ from ottla.connect.api.snapshot_source import describe_capture_stop
 from ottla.connect.connectors.postgres.values.column_masks import ColumnMask, parse_column_masks
 from ottla.connect.connectors.postgres.values.types import Codecs
 from ottla.connect.transforms.shared.checks import check_regexes
-from ottla.connect.values.debezium import DEFAULT_ROUTE_COLUMN, PLACEHOLDER
+from ottla.connect.values.debezium import DEFAULT_ROUTE_COLUMN
 from ottla.java.regex import compile_java
 
 _REPACK_SCHEMA: Final = "repack"
@@ -58,11 +58,11 @@ def _key_columns(text: str) -> list[tuple[str, list[str]]]:
     return [(table, [column.strip() for column in columns.split(",")]) for table, _, columns in entries]
 
 
-def _route_columns(properties: Mapping[str, str]) -> list[str]:
-    """Return the column that each `EventRouter` routes by. A table with such a column is an outbox."""
+def _router_columns(properties: Mapping[str, str], key: str, default: str) -> list[str]:
+    """Return the column that one of its settings names for each `EventRouter`."""
     prefixes = [f"transforms.{alias.strip()}" for alias in properties.get("transforms", "").split(",")]
     return [
-        properties.get(f"{prefix}.route.by.field", DEFAULT_ROUTE_COLUMN).strip()
+        properties.get(f"{prefix}.{key}", default).strip()
         for prefix in prefixes
         if properties.get(f"{prefix}.type", "").strip().endswith("EventRouter")
     ]
@@ -159,7 +159,7 @@ class CaptureConfig(Configurable):
     skipped_operations: list[str] = setting(default=["t"], check=_check_operations)
     """The operations to skip: `c`reate, `u`pdate, `d`elete, `t`runcate, or `none`."""
     decimal_handling_mode: Literal["precise", "double", "string"] = "precise"
-    """How to represent `numeric` and `money` values. In JSON, `precise` values are encoded as Base64."""
+    """How to represent `numeric` and `money` values. `JsonConverter` encodes `precise` values as Base64."""
     time_precision_mode: Literal["adaptive", "adaptive_time_microseconds", "connect"] = "adaptive"
     """The precision of time values. `adaptive` uses milliseconds or microseconds to suit the column, and
     `connect` always uses milliseconds."""
@@ -175,8 +175,12 @@ class CaptureConfig(Configurable):
     include_unknown_datatypes: bool | None = None
     """Whether to include columns of unsupported types, as the bytes of their text representation, or to omit
     them. If unset, such a column stops capture."""
-    unavailable_value_placeholder: str = setting(default=PLACEHOLDER, check=check_not_empty, importance="LOW")
-    """The placeholder for a large (TOAST) value that an update left unchanged."""
+    unavailable_value_placeholder: str | None = setting(default=None, check=check_not_empty, importance="LOW")
+    """The placeholder for a large (TOAST) value that an update left unchanged.
+
+    If unset, the connector reads such values from the table. Where it can't, it sends
+    `__debezium_unavailable_value` and shows a warning.
+    """
     extended_headers_enabled: bool = setting(default=True, importance="LOW")
     """Whether to add the `__debezium.context.*` headers to records, along with `__ottla.*.types` for the SQL
     sink."""
@@ -198,13 +202,15 @@ class CaptureConfig(Configurable):
     masks: list[ColumnMask] = field(init=False, default_factory=list)
     is_tolerant: bool = field(init=False, default=False)
     route_columns: list[str] = field(init=False, default_factory=list)
+    payload_columns: list[str] = field(init=False, default_factory=list)
 
     @classmethod
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
         config = super().from_properties(properties)
         config.masks = parse_column_masks(properties)
         config.is_tolerant = properties.get("errors.tolerance", "").strip().lower() == "all"
-        config.route_columns = _route_columns(properties)
+        config.route_columns = _router_columns(properties, "route.by.field", DEFAULT_ROUTE_COLUMN)
+        config.payload_columns = _router_columns(properties, "table.field.event.payload", "payload")
 
         patterns = "".join(config.table_include_list)
         if (config.masks or config.column_exclude_list) and (not patterns or {"*", "+"} & set(patterns)):
@@ -244,6 +250,15 @@ class CaptureConfig(Configurable):
         if not self.is_tolerant:
             advice = "To skip what can't be read, set errors.tolerance=all."
             raise ConnectError(describe_capture_stop(table, f"{reason} {advice}"))
+
+    def is_routed(self, columns: Collection[str]) -> bool:
+        """Return whether an `EventRouter` can route a table, so that only its inserts reach Kafka.
+
+        A table that only has the routing column may be an outbox too, but that isn't certain enough to omit
+        a warning.
+        """
+        pairs = zip(self.route_columns, self.payload_columns, strict=True)
+        return any(route in columns and payload in columns for route, payload in pairs)
 
     def is_signal_table(self, schema: str, table: str) -> bool:
         return self.signal_data_collection == f"{schema}.{table}"

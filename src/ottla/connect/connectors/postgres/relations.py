@@ -19,11 +19,11 @@ from typing import Final
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.database.batch_session import BatchSession
+from ottla.connect.connectors.postgres.database.visibility import wait_until_visible
 from ottla.connect.connectors.postgres.inventory import inventory
 from ottla.connect.connectors.postgres.inventory.catalog import Catalog
 from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 from ottla.connect.connectors.postgres.inventory.review import GONE, Review, review_tables
-from ottla.connect.connectors.postgres.large_values import check_visible
 from ottla.connect.connectors.postgres.values.pgoutput import Relation
 from ottla.connect.connectors.postgres.values.tables import Table
 
@@ -43,6 +43,8 @@ class StreamedTable:
     is_unread: bool = False
     """Whether the table is newly captured, in which case a new stream will follow its snapshot."""
     is_outbox: bool = False
+    is_routed: bool = False
+    """Whether only the table's inserts reach Kafka, so that nothing downstream is a copy of it."""
     has_deferrable_key: bool = False
     """Whether two rows can temporarily share a key, until the transaction ends."""
 
@@ -72,6 +74,7 @@ class Relations:
         streamed.name = name
         streamed.is_signal_table |= self._config.is_signal_table(relation.schema, relation.name)
         streamed.is_outbox = any(column.name in self._config.route_columns for column in relation.columns)
+        streamed.is_routed = self._config.is_routed([column.name for column in relation.columns])
         streamed.table = None
         streamed.refusal = None
 
@@ -110,7 +113,7 @@ class Relations:
             return progress
 
         session = await self._queries.get()
-        await check_visible(session, xid)
+        await wait_until_visible(session, xid)
         if self._review is None:
             self._review = await review_tables(session, self._config, progress)
             progress = self._review.progress

@@ -6,7 +6,7 @@ example after the key was migrated, we assume that the row is gone: a duplicate 
 
 from ottla.connect.api.errors import Retry
 from ottla.connect.connectors.postgres.database.session import Session, TableUnavailable, identifier, literal
-from ottla.connect.connectors.postgres.large_values import check_visible
+from ottla.connect.connectors.postgres.database.visibility import wait_until_visible
 from ottla.connect.connectors.postgres.values.pgoutput import Row, escape_invalid_utf8
 from ottla.connect.connectors.postgres.values.tables import Table
 
@@ -24,7 +24,7 @@ def _equals(column: str, text: str | None) -> str:
 
 async def is_in_table(session: Session, table: Table, row: Row, xid: int) -> bool:
     """Return whether the key that transaction `xid` inserted is still in the table. May raise Retry."""
-    await check_visible(session, xid)
+    await wait_until_visible(session, xid)
     name = identifier(table.relation.schema, table.relation.name)
     try:
         return bool(await session.probe(lookup_query(name, table, row)))

@@ -44,6 +44,7 @@ from ottla.connect.connectors.postgres.inventory.outboxes import (
 )
 from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress, from_debezium
 from ottla.connect.connectors.postgres.inventory.review import review_tables
+from ottla.connect.connectors.postgres.large_values import without_placeholder_warnings
 from ottla.connect.connectors.postgres.snapshot import Snapshot
 from ottla.connect.connectors.postgres.standby_wait import StandbyWait
 from ottla.connect.connectors.postgres.stream import Stream
@@ -208,6 +209,9 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             matched += tuple(check_column_lists(tables, self, progress.matched))
             matched += tuple(await check_exclusions(session, self, progress.matched))
             progress = progress._replace(matched=matched)
+            if self.unavailable_value_placeholder is not None:
+                progress = without_placeholder_warnings(progress)
+                self._gaps = progress.gaps
 
             if stored is not None:
                 await self.task.advance(self._events.partition, progress.offset())

@@ -84,6 +84,8 @@ class Stream:
         self._changes = ChangeHandler(config, events, self._queries, snapshot=snapshot)
         self._held_relations: dict[int, Relation] = {}
         """Relation messages from before the offset, by oid. The server won't send them again."""
+        self._postponed: Messages = []
+        """The messages that didn't fit into the last batch."""
         self._end_lsn = None if snapshot is None else snapshot.position
         self._is_at_end = False
         self._transaction: _Transaction | None = None
@@ -102,10 +104,10 @@ class Stream:
                 received_lsn=lambda: self.progress.position,
                 released_lsn=self._released_lsn,
             )
-            async with replication.streaming(self._history.start_lsn):
+            async with replication.streaming(self._history.start_lsn), aclosing(self._queries):
                 while not self._is_at_end:
-                    async with aclosing(self._queries):
-                        batch = await self._next_batch(replication)
+                    batch = await self._next_batch(replication)
+                    await self._queries.end_batch()
                     with replication.paused():
                         yield batch
 
@@ -140,7 +142,8 @@ class Stream:
         self.progress = self.progress._replace(last_commit=last_commit)
 
     async def _next_batch(self, replication: Replication) -> list[SourceRecord]:
-        messages = await replication.read(_WAIT_S)
+        messages = self._postponed or await replication.read(_WAIT_S)
+        self._postponed = []
         waits_for_lsn = self._end_lsn is not None or not self._history.has_passed
         if waits_for_lsn and not messages:
             replication.request_keepalive()
@@ -152,13 +155,18 @@ class Stream:
         now_ms = wall_ms()
         self._events.now_us = now_ms * 1000
         self._relations.start_batch()
+        large_values = self._changes.large_values
+        large_values.start_batch(messages)
         records = list[SourceRecord]()
 
-        for lsn, message in messages:
+        for count, (lsn, message) in enumerate(messages, 1):
             if self._is_at_end and not isinstance(message, Keepalive):
                 return records
             if isinstance(message, TableChange):
                 records += await self._on_change(message, lsn)
+                if large_values.is_batch_full:
+                    self._postponed = messages[count:]
+                    break
             else:
                 await self._on_message(message)
         return await self._with_progress(records, now_ms)

@@ -14,6 +14,7 @@ from ottla.connect.connectors.postgres.values.pgoutput import Relation
 from ottla.connect.connectors.postgres.values.tables import Column, EventField, Table, field_of
 from ottla.connect.connectors.postgres.values.types import PgType
 from ottla.connect.connectors.sql.libpq import MONEY_DECIMALS
+from ottla.connect.values.debezium import PLACEHOLDER
 
 _log: Final = logging.getLogger("ottla.connect")
 _COLUMNS: Final = """
@@ -106,7 +107,7 @@ class Catalog:
                 if (field := self._field(names[index], index, columns[index], is_key=True))
             ],
             identity=identity,
-            placeholder=config.unavailable_value_placeholder,
+            placeholder=config.unavailable_value_placeholder or PLACEHOLDER,
         )
 
     def _field(self, names: list[str], index: int, column: Column, *, is_key: bool) -> EventField | None:
