@@ -273,3 +273,57 @@ def test_a_worker_resumes_after_the_recovery(database: Database, tmp_path: Path)
         worker.request("POST", "/ottla/connectors/outbox/requests", {"action": "dismiss", "tables": []})
         records = deployment.kafka.read("outbox.event.stay", 2, timeout_ms=120_000)
         assert [record.value for record in records] == [payload(1).encode(), payload(2).encode()]
+
+
+PARTITIONED = f"""
+    {OUTBOX} partition by range (id);
+    create table first partition of outbox for values from (1) to (2);
+    create table rest partition of outbox default
+"""
+
+
+@pytest.mark.parametrize(
+    ("table", "keys", "purge"),
+    [
+        pytest.param(OUTBOX, {}, "truncate outbox", id="listed"),
+        pytest.param(
+            OUTBOX, {"publication.autocreate.mode": "all_tables"}, "truncate outbox", id="all tables"
+        ),
+        pytest.param(PARTITIONED, {"publish.via.partition.root": "true"}, "truncate first", id="partition"),
+        pytest.param(PARTITIONED, {"publish.via.partition.root": "true"}, "drop table first", id="dropped"),
+    ],
+)
+def test_emptying_an_outbox_causes_no_warning(
+    database: Database, table: str, keys: dict[str, str], purge: str
+) -> None:
+    database.execute(table)
+    with capture(database, **KEYS | keys) as source:
+        assert source.read() == []
+        emit(database, 1, keeps_rows=True)
+        expect(source, 1)
+        database.execute(purge)
+        emit(database, 2)
+        expect(source, 2)
+
+        source.restart()  # which checks the catalog
+        emit(database, 3)
+        expect(source, 3)
+        assert source.warning is None
+
+
+def test_truncating_a_table_that_only_has_the_routing_column_still_warns(database: Database) -> None:
+    database.execute("create table beds (id int primary key, aggregatetype text)")
+    with started(database) as source:
+        database.execute("truncate beds")
+        wait_for_warning(source, "public.beds (it was truncated")
+
+
+def test_an_update_to_an_outbox_row_with_a_large_payload_causes_no_warning(database: Database) -> None:
+    with started(database) as source:
+        database.execute("alter table outbox alter payload set storage external")
+        database.execute("insert into outbox values (2, 'stay', 1, to_json(repeat('a', 9000)))")
+        source.read(1)
+        database.execute("update outbox set aggregateid = 2; delete from outbox")
+        emit(database, 3)
+        expect(source, 3)
+        assert source.warning is None

@@ -68,7 +68,7 @@ class ChangeHandler:
                 progress = progress.with_gap(name, f"its changes were left out: {streamed.refusal}")
             return [], progress
 
-        if change.op == "t" and "t" in self._config.skipped_operations:
+        if change.op == "t" and "t" in self._config.skipped_operations and not streamed.is_routed:
             progress = progress.with_gap(name, "it was truncated, and skipped.operations has t")
 
         message = change

@@ -45,7 +45,9 @@ class Migrations:
             yield "its publication was altered, so changes may be missing"
 
         kept = {oid for oid, part in table.storage.items() if _is_same(old.storage.get(oid), part)}
-        if old.storage.keys() - kept:
+        # An outbox has no copy that could keep its removed rows, and emptying it is routine.
+        has_copy = not self._config.is_routed([column.name for column in table.columns.values()])
+        if has_copy and old.storage.keys() - kept:
             yield "a partition was detached or dropped"
         for oid in table.storage.keys() - kept:
             part = table.storage[oid]
@@ -57,7 +59,7 @@ class Migrations:
         moved = [table.storage[oid] for oid in kept if table.storage[oid].file != old.storage[oid].file]
         rewritten = [part for part in moved if not await self._has_old_row(part, added)]
         logs_all = old.is_listed and table.is_listed and table.publication.has_truncates
-        if any(part.attached or not logs_all for part in rewritten):
+        if has_copy and any(part.attached or not logs_all for part in rewritten):
             yield "it was rewritten, and may have been truncated or unlogged"
 
         reasons = list(self._of_columns(old, table, is_rewritten=bool(rewritten)))
