@@ -231,6 +231,43 @@ def test_a_misspelt_name_among_correct_ones_fails_the_task(
         source.read(1)
 
 
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "column.mask.with.2.chars",
+        "column.mask.hash.v2.MD5.with.salt.s",
+        "column.truncate.to.1.chars",
+        "column.exclude.list",
+    ],
+)
+def test_a_typo_that_looks_like_a_rename_stops_even_a_tolerant_task(database: Database, setting: str) -> None:
+    database.execute(PATIENTS)
+    keys = {setting: "public.patients.(name|phoen)", "errors.tolerance": "all"}
+    with capture(database, table_include_list="public.patients", **keys) as source:
+        with pytest.raises(ConnectError, match=r"public\.patients\.phone would be published"):
+            source.read(1)
+        assert source.failed_records == []
+
+
+def test_a_name_may_resemble_a_column_that_another_setting_hides(database: Database) -> None:
+    database.execute(PATIENTS)
+    keys = {"column_mask_with_2_chars": "public.patients.(name|phones)", "column_exclude_list": ".*phone"}
+    with capture(database, table_include_list="public.patients", **keys) as source:
+        assert summary(source.read(1)) == [("r", 1, "**", "7")]
+
+
+@pytest.mark.parametrize(
+    ("setting", "pattern"),
+    [("table_exclude_list", "public.(beds|pateints)"), ("schema_exclude_list", "(hr|pubilc)")],
+)
+def test_a_typo_in_a_list_of_excluded_tables_or_schemas_fails_the_task(
+    database: Database, setting: str, pattern: str
+) -> None:
+    database.execute(f"{PATIENTS}; {BEDS}; create schema hr")
+    with capture(database, **{setting: pattern}) as source, pytest.raises(ConnectError, match="Did you mean"):
+        source.read(1)
+
+
 def test_a_list_of_names_may_plan_a_rename_and_lose_a_column(database: Database) -> None:
     database.execute(PATIENTS)
     keys = {

@@ -12,6 +12,7 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.snapshot_source import describe_capture_stop
 from ottla.connect.connectors.postgres.values.column_masks import ColumnMask, parse_column_masks
 from ottla.connect.connectors.postgres.values.types import Codecs
+from ottla.connect.connectors.sql.typos import check_spelling
 from ottla.connect.transforms.shared.checks import check_regexes
 from ottla.connect.values.debezium import DEFAULT_ROUTE_COLUMN
 from ottla.java.regex import compile_java
@@ -70,6 +71,13 @@ def _router_columns(properties: Mapping[str, str], key: str, default: str) -> li
 
 def matches(patterns: list[str], *names: str) -> bool:
     return any(compile_java(f"(?i){pattern}").fullmatch(name) for pattern in patterns for name in names)
+
+
+def check_for_typos(pattern: str, *, existing: Collection[str], published: Collection[str]) -> None:
+    """Raise ConnectError if a mask or an exclusion misspells a published name."""
+    check_spelling(
+        pattern, existing=existing, published=published, matches=lambda tried, name: matches([tried], name)
+    )
 
 
 def _is_wanted(included: list[str], excluded: list[str], *names: str) -> bool:

@@ -282,3 +282,43 @@ def test_a_delay_or_a_little_clock_skew_causes_no_warning(db: Sqlite) -> None:
     db.execute(TABLE, "insert into results values (1, datetime('now', '+30 seconds'))")
     with source_of(db, "timestamp", timestamp_delay_interval_ms=3_600_000) as source:
         assert (ids(source), source.warning) == ([], None)
+
+
+def with_salaries(db: Sqlite) -> None:
+    for table in ("results", "salaries", "audit_2026"):
+        db.execute(f"create table {table} as select 1 id")
+
+
+@pytest.mark.parametrize(
+    "exclusion",
+    [
+        {"table_blacklist": "audit_2026,salareis"},
+        {"table_blacklist": "Salaries"},
+        {"table_blacklist": "mian.salaries"},
+        {"table_exclude_list": r"main\.salareis"},
+        {"table_exclude_list": "(audit_.*|salareis)", "table_include_list": ".*"},
+    ],
+    ids=str,
+)
+def test_a_misspelt_exclusion_stops_even_a_tolerant_source(db: Sqlite, exclusion: dict[str, str]) -> None:
+    with_salaries(db)
+    with source_of(db, "bulk", errors_tolerance="all", **exclusion) as source:
+        with pytest.raises(ConnectError, match=r"main\.salaries would be published"):
+            source.read(1)
+        assert source.failed_records == []
+
+
+@pytest.mark.parametrize("setting", ["table_blacklist", "table_exclude_list"])
+def test_an_exclusion_may_name_tables_that_do_not_exist_yet(db: Sqlite, setting: str) -> None:
+    with_salaries(db)
+    with source_of(db, "bulk", **{setting: "salaries,salarie,audit_2027,results_old"}) as source:
+        assert {record.topic for record in source.read(2)} == {"results", "audit_2026"}
+
+
+def test_a_misspelt_exclusion_is_found_when_its_table_is_created(db: Sqlite) -> None:
+    db.execute(TABLE)
+    with source_of(db, "bulk", table_blacklist="salareis", table_poll_interval_ms=0) as source:
+        assert source.read() == []
+        db.execute("create table salaries as select 1 id")
+        with pytest.raises(ConnectError, match="Did you mean salaries"):
+            source.read(1)

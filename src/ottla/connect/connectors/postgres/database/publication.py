@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 from zlib import crc32
 
 from ottla.connect.api.errors import ConnectError, Retry
-from ottla.connect.connectors.postgres.config import CaptureConfig, matches
+from ottla.connect.connectors.postgres.config import CaptureConfig, check_for_typos, matches
 from ottla.connect.connectors.postgres.database.session import Session, TableUnavailable, identifier, literal
 from ottla.connect.connectors.postgres.database.slot import START_ANEW
 
@@ -217,10 +217,19 @@ async def check_exclusions(session: Session, config: CaptureConfig, matched: Col
     for problem in _unmatched("exclude", config.schema_exclude_list, config.table_exclude_list, tables):
         _log.warning("%s", problem)
 
+    captured = [table for table in tables if config.captures_table(table.schema, table.name)]
     checksums = []
-    for patterns, names in (
-        (config.schema_exclude_list, [name for (name,) in await session.query(_SCHEMAS)]),
-        (config.table_exclude_list, [f"{table.schema}.{table.name}" for table in tables]),
+    for patterns, names, published in (
+        (
+            config.schema_exclude_list,
+            [name for (name,) in await session.query(_SCHEMAS)],
+            {table.schema for table in captured},
+        ),
+        (
+            config.table_exclude_list,
+            [f"{table.schema}.{table.name}" for table in tables],
+            {f"{table.schema}.{table.name}" for table in captured},
+        ),
     ):
         for pattern in filter(None, patterns):
             if (checksum := crc32(pattern.encode())) in matched or matches([pattern], *names):
@@ -230,6 +239,7 @@ async def check_exclusions(session: Session, config: CaptureConfig, matched: Col
                     f"The exclusion {pattern} would exclude nothing. Correct or remove it, and write a table "
                     "as SCHEMA.TABLE. For one that doesn't exist yet, end the pattern with .*"
                 )
+            check_for_typos(pattern, existing=names, published=published)
     return checksums
 
 

@@ -6,14 +6,14 @@ from typing import Final
 from zlib import crc32
 
 from ottla.connect.api.errors import ConnectError
-from ottla.connect.connectors.postgres.config import CaptureConfig, matches
+from ottla.connect.connectors.postgres.config import CaptureConfig, check_for_typos, matches
 from ottla.connect.connectors.postgres.inventory.inventory import Inventory
 
 _ENDS_WITH_NAMES: Final = re.compile(r"(.*)\((?:\?:)?(\w+(?:\|\w+)+)\)\$?")
 
 
 def check_column_lists(tables: Inventory, config: CaptureConfig, matched: Collection[int]) -> Iterator[int]:
-    """Raise ConnectError if a new pattern names a column that doesn't exist.
+    """Raise ConnectError if a new pattern names a column that doesn't exist, or any pattern has a typo.
 
     `matched` holds the checksums of the patterns that have passed before. Yields those of the include list.
     """
@@ -23,13 +23,23 @@ def check_column_lists(tables: Inventory, config: CaptureConfig, matched: Collec
         for number in table.columns
         for name in table.names_of(number)
     ]
-    masked = (pattern for mask in config.masks for pattern in mask.columns)
-    for pattern in filter(None, [*masked, *config.column_exclude_list, *config.column_include_list]):
+    hiding = [*(pattern for mask in config.masks for pattern in mask.columns), *config.column_exclude_list]
+    for pattern in filter(None, [*hiding, *config.column_include_list]):
         checksum = crc32(pattern.encode())
         if checksum not in matched:
             _check(pattern, columns)
         if pattern in config.column_include_list:
             yield checksum
+
+    published = [
+        name
+        for table in filter(None, tables.values())
+        for number, column in table.columns.items()
+        if column.is_captured and not column.is_hidden
+        for name in table.names_of(number)
+    ]
+    for pattern in hiding:
+        check_for_typos(pattern, existing=columns, published=published)
 
 
 def _check(pattern: str, columns: list[str]) -> None:

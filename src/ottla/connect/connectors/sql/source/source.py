@@ -1,5 +1,6 @@
 """A SQL source that is compatible with Confluent's `JdbcSourceConnector`."""
 
+import re
 from collections.abc import Generator, Iterator, Mapping, Sequence
 from typing import Self
 from zlib import crc32
@@ -18,6 +19,7 @@ from ottla.connect.connectors.sql.source.config import SourceConfig
 from ottla.connect.connectors.sql.source.fields import Fields
 from ottla.connect.connectors.sql.source.table_reader import TableReader
 from ottla.connect.connectors.sql.tables import TableName
+from ottla.connect.connectors.sql.typos import check_spelling
 from ottla.connect.values.time_zones import LocalZone
 from ottla.connect.values.type_header import type_headers
 
@@ -156,14 +158,32 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
             default_schema = connection.dialect.default_schema_name
 
         unwanted = set(map(self._parse_table_name, self.table_blacklist))
-        return [
+        wanted = [
             table
             for table in tables
             if unwanted.isdisjoint({table, TableName(table.schema or default_schema, table.name)})
             and self.matches(self.table_include_list or [".*"], table, default_schema)
             and not self.matches(self.table_exclude_list, table, default_schema)
-            and crc32(table.name.encode()) % self.task.count == self.task.id
         ]
+        self._check_exclusions(tables, wanted, default_schema)
+        return [table for table in wanted if crc32(table.name.encode()) % self.task.count == self.task.id]
+
+    def _check_exclusions(
+        self, tables: list[TableName], wanted: list[TableName], default_schema: str | None
+    ) -> None:
+        """Raise ConnectError if a table would be read because its exclusion is misspelt."""
+
+        def by_name(tables: list[TableName]) -> dict[str, TableName]:
+            return {f"{table.schema or default_schema}.{table.name}": table for table in tables}
+
+        existing = by_name(tables)
+        for pattern in [*self.table_exclude_list, *map(re.escape, self.table_blacklist)]:
+            check_spelling(
+                pattern,
+                existing=existing,
+                published=by_name(wanted),
+                matches=lambda tried, name: self.matches([tried], existing[name], default_schema),
+            )
 
     def _listed_tables(self, inspector: sa.Inspector) -> Iterator[TableName]:
         schemas = {self.schema_pattern or None}
