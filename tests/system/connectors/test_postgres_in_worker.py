@@ -17,6 +17,7 @@ import psycopg
 import pytest
 from sqlalchemy.exc import IntegrityError
 
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS
 from ottla.testing import broker
 from ottla.testing.registries import schema_registry
 from tests.docs.page import blocks
@@ -35,11 +36,15 @@ EXAMPLE, *ADDITIONS = (
     for block in blocks(ROOT / "docs/connectors/cdc.md")
     if block.language == "properties"
 )
+(FULL_IDENTITY,) = (
+    block.text for block in blocks(ROOT / "docs/connectors/cdc.md") if block.language == "sql"
+)
 
 
 @pytest.fixture(scope="module")
 def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
-    with deployed(tmp_path_factory.mktemp("capture"), exactly_once_source_support="enabled") as running:
+    directory = tmp_path_factory.mktemp("capture")
+    with deployed(directory, exactly_once_source_support="enabled", **PLAIN_CONVERTERS) as running:
         yield running
 
 
@@ -56,10 +61,12 @@ def tolerant(topic: str) -> dict[str, str]:
 def test_the_documented_examples_work(deployment: Deployment, database: Database) -> None:
     database.execute("""
         create table beds as select 7 id;
-        create table outbox as select 1 id, 'stay' aggregatetype, 7 aggregateid, '{"bed": 7}'::jsonb payload
+        create table outbox as
+            select 1 id, 'stay' aggregatetype, 7 aggregateid, '{"bed": 7}'::jsonb payload, now() created_at
     """)
+    database.execute(FULL_IDENTITY)
     for number, more in enumerate(ADDITIONS):
-        keys = EXAMPLE | more | database.capture_keys() | JSON
+        keys = EXAMPLE | more | database.capture_keys()
         keys |= dict.fromkeys(("name", "slot.name", "publication.name"), f"example_{number}")
         deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
     assert values(deployment, "hospital.public.beds", 1) == [{"id": 7, "__op": "r"}]
@@ -78,7 +85,7 @@ def test_the_outbox_recipe_publishes_only_committed_events_in_order(
     exec(outbox.text, recipe)
     for bed in range(7):  # for the snapshot
         recipe["admit"]("ana", bed)
-    keys = EXAMPLE | ADDITIONS[-1] | database.capture_keys() | JSON | {"slot.name": "outbox_recipe"}
+    keys = EXAMPLE | ADDITIONS[-1] | database.capture_keys() | {"slot.name": "outbox_recipe"}
     deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
     recipe["admit"]("ana", 7)
     assert deployment.kafka.read("outbox.event.admission", 1, timeout_ms=120_000)[0].header("id")
@@ -87,6 +94,9 @@ def test_the_outbox_recipe_publishes_only_committed_events_in_order(
     recipe["admit"]("ana", 8)
     recipe["engine"].dispose()
     assert values(deployment, "outbox.event.admission", 9) == [{"bed": bed} for bed in range(9)]
+    created = database.execute("select floor(extract(epoch from created_at) * 1000) from outbox order by id")
+    events = deployment.kafka.read("outbox.event.admission", 9)
+    assert [(event.key, event.timestamp) for event in events] == [(b"ana", ms) for (ms,) in created]
     deployment.worker.request("DELETE", "/connectors/hospital")
 
 

@@ -8,6 +8,7 @@ from contextlib import suppress
 import psycopg
 import pytest
 
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS
 from tests.docs.page import blocks
 from tests.support.paths import ROOT
 from tests.support.postgres import Database, Postgres
@@ -19,7 +20,8 @@ JSON = {"value.converter": "JsonConverter", "value.converter.schemas.enable": "f
 
 @pytest.fixture(scope="module")
 def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
-    with deployed(tmp_path_factory.mktemp("sql"), exactly_once_source_support="enabled") as running:
+    directory = tmp_path_factory.mktemp("sql")
+    with deployed(directory, exactly_once_source_support="enabled", **PLAIN_CONVERTERS) as running:
         yield running
 
 
@@ -33,7 +35,7 @@ def test_the_documented_examples_work(deployment: Deployment, database: Database
     database.execute("create table results (id serial, value real); insert into results values (1, 4.5)")
     deployment.kafka.produce("pulse", b'{"bed": 7, "bpm": 70}', b'{"bed": 7, "bpm": 72}')
     for block in blocks(ROOT / "docs/connectors/jdbc.md"):
-        keys = dict(line.split("=", 1) for line in block.text.splitlines()) | database.jdbc_keys() | JSON
+        keys = dict(line.split("=", 1) for line in block.text.splitlines()) | database.jdbc_keys()
         deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
     deployment.worker.expect(lambda: rows(database, "select bed, bpm from pulse"), equals=[(7, 72)])
     (record,) = deployment.kafka.read("lab.results", 1, timeout_ms=60_000)
