@@ -131,6 +131,10 @@ def test_parquet_uses_native_types_for_numeric_times_and_keeps_all_other_values(
         if isinstance(meaning, date | time) and not isinstance(row.value[name], str):
             assert pa.types.is_temporal(table[name].type), name
             assert table[name].cast(pa.scalar(meaning).type).to_pylist() == [meaning], name
+        elif isinstance(meaning, timedelta) and isinstance(row.value[name], int):
+            assert table[name].cast(pa.duration("us")).to_pylist() == [meaning], name
+        elif (row.schema.fields[name].name or "").startswith("io.debezium.time.Iso"):
+            assert table[name].to_pylist() == [row.value[name].removesuffix("Z")], name
         elif row.schema.fields[name].name in CONVERTED_FOR_DATA_FRAMES:
             assert table[name].to_pylist() == [meaning], name
         else:

@@ -14,6 +14,7 @@ from pyarrow import parquet
 
 from ottla.client.blocking import Admin
 from ottla.connect import ConnectError
+from ottla.connect.config.worker_config import PLAIN_CONVERTERS
 from ottla.connect.connectors.object_storage.sink import S3SinkConnector
 from ottla.testing import SinkDriver
 from tests.connect.connectors.http.peers import Call, Reply, WebServer
@@ -36,7 +37,9 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[S3Server]:
 
 @pytest.fixture(scope="module")
 def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
-    with deployed(tmp_path_factory.mktemp("deployment"), offset_flush_interval_ms="600000") as started:
+    with deployed(
+        tmp_path_factory.mktemp("deployment"), offset_flush_interval_ms="600000", **PLAIN_CONVERTERS
+    ) as started:
         yield started
 
 

@@ -68,7 +68,7 @@ def test_objects_are_closed_at_the_flush_size_and_on_flush(tmp_path: Path) -> No
     "value",
     [36.6, 1e-9, 1e21, float("nan"), 2**70, "\x1f\r\U0001f600", b"\xff", {1: 2}, Decimal("1.0"), None],
 )
-def test_lines_match_the_json_converter_output(value: Any) -> None:
+def test_schemaless_lines_match_the_json_converter_output(value: Any) -> None:
     values = [{"a": 1}, {"a": [{"b": value}]}]
     serialize = JsonConverter(schemas_enable=False).serialize
     _, rows = JsonLines(is_compressed=False).rows(None, values)

@@ -148,9 +148,9 @@ class StorageConfig(Configurable):
     """Whether to write the record headers to a companion `.headers` object alongside each object."""
     headers_format_class: FormatClass = _AVRO
     """The file format for record headers."""
-    json_decimal_format: Literal["BASE64", "NUMERIC"] = "BASE64"
-    """How to write a Decimal that has a schema in JSON lines: as its unscaled bytes in Base64, or as a
-    number."""
+    json_decimal_format: Literal["BASE64", "NUMERIC"] = "NUMERIC"
+    """`NUMERIC` writes decimals as numbers in JSON lines, and dates and times in ISO 8601. `BASE64` writes
+    them as Confluent's sink does, as unscaled bytes and counts that need their schema to be understood."""
     format_bytearray_extension: str = setting(default=".bin", check=_check_extension, importance="LOW")
     """The file extension for objects written with `ByteArrayFormat`."""
     format_bytearray_separator: str = setting(default="\\n", importance="LOW")
@@ -320,7 +320,7 @@ class StorageConfig(Configurable):
         if name == "ByteArrayFormat":
             separator = self.format_bytearray_separator.replace("\\n", "\n").encode()
             return ByteLines(self.format_bytearray_extension, separator, is_compressed=is_compressed)
-        return JsonLines(is_compressed=is_compressed, decimal_format=self.json_decimal_format)
+        return JsonLines(is_compressed=is_compressed, is_plain=self.json_decimal_format == "NUMERIC")
 
     def new_time_folders(self) -> TimeFolders | None:
         if not self._has_time_folders:

@@ -4,14 +4,17 @@ import gzip
 from collections.abc import Hashable, Sequence
 from contextlib import suppress
 from itertools import chain
-from typing import Any, Final, Literal, Protocol
+from typing import Any, Final, Protocol
 
 from ottla.connect import DataError, Schema
-from ottla.connect.converters.json.converter import JsonConverter
-from ottla.connect.converters.json.syntax import write_json_lines
-from ottla.connect.converters.json.writing import are_json_ready
+from ottla.connect.converters.json.plain_writing import PlainWriters
+from ottla.connect.converters.json.syntax import write_json, write_json_lines
+from ottla.connect.converters.json.writing import Writers, are_json_ready, write_schemaless
+from ottla.connect.values.invalid_value import TOO_DEEP
+from ottla.connect.values.schema_cache import SchemaCache
 
 _GZIP_LEVEL: Final = 6
+_CACHED_SCHEMAS_MAX: Final = 1_000
 
 
 class Format(Protocol):
@@ -60,18 +63,19 @@ class ByteLines:
 
 
 class JsonLines(ByteLines):
-    """Writes each value on its own line, as `JsonConverter` would without a schema."""
+    """Writes each value on its own line, either in the plain form or as `JsonConverter` would."""
 
-    def __init__(
-        self, *, is_compressed: bool, decimal_format: Literal["BASE64", "NUMERIC"] = "BASE64"
-    ) -> None:
+    def __init__(self, *, is_compressed: bool, is_plain: bool = True) -> None:
         super().__init__(".json", b"\n", is_compressed=is_compressed)
-        self._converter = JsonConverter(
-            schemas_enable=False, replace_null_with_default=False, decimal_format=decimal_format
-        )
+        writers = (PlainWriters if is_plain else Writers)(replaces_null=False, has_numeric_decimals=is_plain)
+        self._writers = SchemaCache(writers.of, _CACHED_SCHEMAS_MAX)
 
     def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
         if schema is None and are_json_ready(values):
-            with suppress(ValueError):  # fall back to the converter, which can handle such values
+            with suppress(ValueError):  # fall back to the slower path, which can handle such values
                 return None, write_json_lines(values)
-        return None, [self._converter.serialize("", schema, value) or b"null" for value in values]
+        try:
+            write = write_schemaless if schema is None else self._writers.get(schema)
+            return None, [write_json(write(value)) for value in values]
+        except RecursionError:
+            raise DataError(TOO_DEEP) from None

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from ottla.connect import ConnectError, SinkRecord
+from ottla.connect.values.plain_form import plain_value
 
 _LOST: Final = (
     "The key at offset {offset} of {topic}-{partition} is not in its value, so the archive would lose it. "
@@ -20,12 +21,12 @@ def check_key_in_value(record: SinkRecord) -> None:
     if key is None or (type(key) is str and type(value) is dict and key in value.values()):
         return
 
-    missing = set(_texts(key))
+    missing = set(_texts(plain_value(record.key_schema, key)))
     if isinstance(value, str | bytes):  # an unparsed message, such as HL7
         message = _text(value)
         missing = {text for text in missing if not _has_word(message, text)}
     else:
-        for text in _texts(value):
+        for text in _texts(plain_value(record.value_schema, value)):
             missing.discard(text)
             if not missing:
                 break

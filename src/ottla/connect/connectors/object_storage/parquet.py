@@ -13,6 +13,7 @@ from pyarrow import parquet
 from ottla.connect import DataError, Schema, Type
 from ottla.connect.api.schema import DECIMAL_NAME
 from ottla.connect.values.logical_types import Convert, decoders, logical_type
+from ottla.connect.values.plain_form import speller
 from ottla.connect.values.schema_cache import SchemaCache
 from ottla.schemas.iso_times import parse_iso_timestamp
 
@@ -49,6 +50,7 @@ _LOGICAL: Final = {
     **{f"time-{unit}": pa.time64(unit) for unit in ("us", "ns")},
     **{f"timestamp-{unit}": pa.timestamp(unit) for unit in ("ms", "us", "ns")},
     **{f"instant-{unit}": pa.timestamp(unit, "UTC") for unit in ("ms", "us", "ns")},
+    **{f"duration-{unit}": pa.duration(unit) for unit in ("us", "ns")},
 }
 _ERRORS: Final = (pa.ArrowException, OSError, ValueError, TypeError, OverflowError, KeyError, RecursionError)
 
@@ -69,8 +71,9 @@ class Parquet:
     def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
         if schema is None or schema.type is not Type.STRUCT:
             raise DataError(
-                "Parquet needs a struct with a schema. For plain JSON, set "
-                "value.converter.schemas.enable=true and value.converter.schema.content."
+                "Parquet needs a struct with a schema. Write the topic with a converter that keeps schemas, "
+                "such as AvroConverter. For plain JSON, set value.converter=JsonConverter and "
+                "value.converter.schema.content."
             )
         try:
             layout, struct, convert = self._layouts.get(schema)
@@ -135,6 +138,8 @@ def _converter(schema: Schema | None) -> Convert | None:
         return _instant
     if logical == "decimal":
         return _decimal
+    if logical.endswith("-iso"):  # Debezium appends a Z, although the value has no zone
+        return speller(logical)
 
     if schema.type is Type.STRUCT:
         fields = {name: convert for name, field in schema.fields.items() if (convert := _converter(field))}

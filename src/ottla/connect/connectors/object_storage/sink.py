@@ -59,6 +59,18 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
     def accepts_replays(self) -> bool:
         return True
 
+    @property
+    def uses_key(self) -> bool:
+        return self.store_kafka_keys is not False
+
+    @property
+    def applies_type_headers(self) -> bool:
+        return self.json_decimal_format == "BASE64"  # the user wants the fields as they are encoded
+
+    @property
+    def forwards_bytes(self) -> bool:
+        return self._formats["value"] in ("ByteArrayFormat", "AvroFormat")
+
     def open(self) -> None:
         self._store = self.new_store()
         self._views = self.new_views()
@@ -190,7 +202,10 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
         if records[0].value is None:
             return [self.tombstone_encoded_partition] * len(records)
         if self._partitioner == "FieldPartitioner":
-            return [field_folder(record.value, self.partition_field_name) for record in records]
+            return [
+                field_folder(record.value_schema, record.value, self.partition_field_name)
+                for record in records
+            ]
         if self._time_folders is None:
             return [f"partition={records[0].original_partition}"] * len(records)
         folders = {time_ms: self._time_folders.folder(time_ms) for time_ms in set(times_ms)}
