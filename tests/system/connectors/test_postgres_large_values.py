@@ -174,6 +174,52 @@ def test_a_row_that_changed_after_its_batch_keeps_the_placeholder(database: Data
         assert after(source.read(1)) == [PLACEHOLDER]
 
 
+def test_a_locked_table_is_read_later_instead_of_waiting_for_its_lock(database: Database) -> None:
+    """A migration may itself be waiting for a snapshot that can only start after this change."""
+    with started(database, A) as source, database.connect() as migration:
+        assert source.read() == []
+        database.execute(SIGN)
+        migration.execute("lock table t")
+        wait_until_sent(database)
+        assert source.poll() + source.poll() == []
+        migration.commit()
+        assert after(source.read(1)) == [A]
+        assert source.warning is None
+
+
+def test_a_user_who_may_only_read_some_columns_gets_the_placeholder(database: Database) -> None:
+    user = f"reader_{database.name}"
+    database.execute(f"""
+        create publication dbz_publication for table t;
+        create user {user} replication password 'p'; grant select (id, version, body, notes) on t to {user}
+    """)
+    with started(database, A, database_user=user, database_password="p") as source:
+        database.execute(SIGN)
+        assert after(source.read(1)) == [PLACEHOLDER]
+        assert "REPLICA IDENTITY FULL" in (source.warning or "")
+        database.execute("update t set id = 2")
+        assert after(source.read(3)) == [A]
+
+
+@pytest.mark.parametrize("via_root", [False, True])
+def test_a_partitioned_table_keeps_its_long_texts(database: Database, *, via_root: bool) -> None:
+    database.execute("""
+        alter table t rename to rest; create table t (like rest including all) partition by range (id);
+        alter table t attach partition rest default
+    """)
+    with started(database, A, publish_via_partition_root=via_root) as source:
+        database.execute(SIGN)
+        assert after(source.read(1)) == [A]
+
+
+def test_a_row_does_not_get_the_text_of_a_child_tables_row_with_the_same_key(database: Database) -> None:
+    database.execute("create table child (primary key (id)) inherits (t)")
+    database.execute("insert into child values (1, 0, %s)", B)
+    with started(database, A) as source:
+        database.execute(SIGN)
+        assert after(source.read(2)) == [A, B]
+
+
 def test_an_update_in_a_savepoint_warns_with_a_statement_that_ends_the_problem(database: Database) -> None:
     in_savepoint = f"begin; savepoint inner_block; {SIGN}; release inner_block; commit"
     with started(database, A) as source:

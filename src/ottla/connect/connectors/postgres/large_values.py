@@ -17,10 +17,10 @@ from dataclasses import dataclass
 from itertools import dropwhile, islice
 from typing import Final
 
-from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.api.errors import Retry
 from ottla.connect.connectors.postgres.database.batch_session import BatchSession
 from ottla.connect.connectors.postgres.database.replication import Messages
-from ottla.connect.connectors.postgres.database.session import Session, identifier, literal
+from ottla.connect.connectors.postgres.database.session import Session, TableUnavailable, identifier, literal
 from ottla.connect.connectors.postgres.database.visibility import wait_until_visible
 from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 from ottla.connect.connectors.postgres.values.events import completed
@@ -203,11 +203,13 @@ async def _query(session: Session, table: Table, lookups: list[_Lookup], *, is_e
 
     columns = sorted(lookups[0].columns)
     try:
-        rows = await session.query(_statement(table, columns, list(by_key.values()), is_exact=is_exact))
-    except Retry:
-        raise
-    except ConnectError as error:  # the table has been altered or dropped, or a permission is missing
+        rows = await session.probe(_statement(table, columns, list(by_key.values()), is_exact=is_exact))
+    except TableUnavailable as error:
         _, schema, name, _, _ = table.relation
+        if error.is_busy:
+            # Waiting could deadlock: a migration may be queued behind the snapshot that follows this stream.
+            raise Retry(f"Another transaction has locked the table {schema}.{name}.") from None
+        # The table has been altered or dropped, or a permission is missing.
         _log.warning("The large values of updated rows in %s.%s can't be read: %s", schema, name, error)
         return
 
