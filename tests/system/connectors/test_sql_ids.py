@@ -103,3 +103,23 @@ def test_truncating_a_mariadb_table_fails_the_task_but_deleting_its_newest_row_d
         mariadb.execute("truncate t", "insert into t values ()")
         with pytest.raises(ConnectError, match="ids restarted"):
             source.read()
+
+
+@pytest.mark.parametrize(
+    "system", [pytest.param("database", marks=in_postgres), pytest.param("mariadb", marks=in_mariadb)]
+)
+@pytest.mark.parametrize(("table", "partition_key"), [("t", b"a,7"), ("shown", b"3")])
+def test_a_tables_primary_key_and_a_views_id_choose_the_partition(
+    request: pytest.FixtureRequest, system: str, table: str, partition_key: bytes
+) -> None:
+    database = request.getfixturevalue(system)
+    database.execute(
+        "create table t (id int not null, ward varchar(9), bed int, changed timestamp not null, "
+        "place point, primary key (ward, bed))"
+    )
+    database.execute("create view shown as select * from t")
+    database.execute("insert into t values (3, 'a', 7, '2020-01-01 12:00:00', null)")
+    keys = TABLE | {"table_whitelist": table, "validate_non_null": False}
+    with source_of(database, "timestamp+incrementing", **keys) as source:
+        (record,) = source.read(1)
+    assert (record.key, record.partition_key) == (None, partition_key)

@@ -8,6 +8,7 @@ from functools import partial
 from itertools import chain, islice, pairwise, starmap
 from math import inf
 from typing import Any, Final
+from warnings import catch_warnings
 
 import msgspec
 import sqlalchemy as sa
@@ -174,9 +175,11 @@ class TableReader:
 
     def _primary_key(self, connection: sa.Connection) -> list[str]:
         if self._table is not None:
-            with suppress(
-                sa.exc.NoSuchTableError
-            ):  # a query can find a table that the catalog spells differently
+            # A query can find a table that the catalog spells differently. Unknown types cause warnings.
+            with (
+                suppress(sa.exc.NoSuchTableError),
+                catch_warnings(action="ignore", category=sa.exc.SAWarning),
+            ):
                 key = sa.inspect(connection).get_pk_constraint(self._table.name, self._table.schema)
                 return key["constrained_columns"]
         return []
