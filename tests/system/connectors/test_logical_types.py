@@ -172,15 +172,24 @@ def test_records_are_partitioned_by_day_and_a_time_without_a_date_is_invalid(
 def as_json(value: Any) -> Any:
     if isinstance(value, dict):
         return {key: as_json(item) for key, item in value.items()}
-    if isinstance(value, date | time):
-        return value.isoformat().replace("+00:00", "Z")
     return b64encode(value).decode() if isinstance(value, bytes) else value
 
 
-def test_an_http_receiver_gets_each_value_unchanged(row: Row) -> None:
+def test_an_http_receiver_can_read_each_value_without_its_schema(row: Row) -> None:
     with WebServer() as server:
         row.write(HttpSink, {"http.api.url": server.url, "request.body.format": "json"})
-    assert json.loads(server.calls[0].body, parse_float=Decimal) == [as_json(row.value)]
+    (received,) = json.loads(server.calls[0].body, parse_float=Decimal)
+
+    assert received.keys() == row.meanings.keys()
+    for name, meaning in row.meanings.items():
+        if isinstance(meaning, date | time):
+            assert type(meaning).fromisoformat(received[name]) == meaning, name
+        elif isinstance(meaning, timedelta):
+            assert received[name] in ("PT27000.005000S", "P0M0DT27000.005S", "P0Y0M0DT7H30M0.005S"), name
+        elif isinstance(meaning, Decimal | UUID):
+            assert str(received[name]) == str(meaning), name
+        else:
+            assert received[name] == as_json(row.value[name]), name
 
 
 @pytest.mark.parametrize(

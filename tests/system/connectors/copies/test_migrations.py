@@ -253,8 +253,8 @@ class Trial:
         """Unlike `SourceDriver.poll`, keep the records before an error."""
         await self.source._fill()
         while self.source._buffer:
-            for record in self.source._make_durable(self.source._buffer.popleft()):
-                self._apply(record)
+            for written in self.source._make_durable(self.source._buffer.popleft()):
+                self._apply(written.record)
 
     def _apply(self, record: SourceRecord) -> None:
         """Upsert or delete a row, as the SQL sink does."""
