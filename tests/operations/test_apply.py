@@ -123,7 +123,89 @@ def test_deletion_requires_prune_and_skips_kept_and_internal_topics(operator: Op
 )
 def test_a_harmful_change_prints_a_warning(operator: Operator, changed: str, warning: str) -> None:
     operator.apply("topics: {a: {config: {retention.ms: -1}}}")
-    assert f"! {warning}" in operator.apply(f"topics: {{a: {{{changed}}}}}")
+    assert f"! {warning}" in operator.apply(f"topics: {{a: {{{changed}}}}}", "--prune")
+
+
+def own_settings(operator: Operator) -> list[str]:
+    """Return the settings of the topic `a`, as the lines that would unset them."""
+    changes = operator.plan("topics: {a: , _kept: }", "--prune")["changes"]
+    return [line.removeprefix("- ") for change in changes for line in change["details"]]
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "retention.ms=-1",
+        "retention.ms=2592000000",
+        "cleanup.policy=compact",
+        "delete.retention.ms=604800000",
+        "min.compaction.lag.ms=60000",
+    ],
+)
+def test_unsetting_a_setting_that_protects_records_requires_prune(operator: Operator, setting: str) -> None:
+    key, value = setting.split("=")
+    operator.apply(f"topics: {{a: {{config: {{{key}: {value}, segment.ms: 600000}}}}}}")
+
+    printed = operator.apply("topics: {a: {config: {preallocate: true}}}")
+    assert f"deleted only with --prune: setting {key} of topic a." in printed
+    assert sorted(own_settings(operator)) == sorted([setting, "preallocate=true"])
+
+    assert "! Loses data" in operator.apply("topics: {a: }", "--prune")
+    assert own_settings(operator) == []
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "retention.ms: 3600000",
+        "retention.ms: 604800000",
+        "retention.bytes: 1000000",
+        "retention.bytes: -1",
+        "cleanup.policy: delete",
+        "cleanup.policy: 'compact,delete'",
+        "delete.retention.ms: 1000",
+        "max.compaction.lag.ms: 60000",
+        "remote.storage.enable: false",
+    ],
+)
+def test_a_setting_whose_default_keeps_as_much_is_unset_without_prune(
+    operator: Operator, setting: str
+) -> None:
+    operator.apply(f"topics: {{a: {{config: {{{setting}}}}}}}")
+    assert operator.apply("topics: {a: }").count("\n") == 3
+    assert own_settings(operator) == []
+
+
+def test_prune_unsets_settings_that_are_only_valid_together(operator: Operator) -> None:
+    operator.apply(
+        "topics: {a: {config: {cleanup.policy: compact, min.compaction.lag.ms: 9000, retention.ms: -1}}}"
+    )
+    files = "topics: {a: {config: {max.compaction.lag.ms: 5000}}}"
+    assert "min.compaction.lag.ms" in operator.apply(files, code=1)
+    operator.apply(files, "--prune")
+    assert own_settings(operator) == ["max.compaction.lag.ms=5000"]
+
+
+@pytest.mark.parametrize(
+    ("defaults", "setting", "needs_prune"),
+    [
+        ({"log_retention_bytes": 5_000_000}, "retention.bytes: -1", True),
+        ({"log_retention_hours": 1}, "retention.ms: 86400000", True),
+        ({"log_retention_minutes": -1}, "retention.ms: -1", False),
+        ({"log_cleanup_policy": "compact"}, "cleanup.policy: delete", True),
+    ],
+)
+def test_the_brokers_defaults_decide_whether_unsetting_loses_data(
+    defaults: dict[str, Any],
+    setting: str,
+    needs_prune: bool,
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    with broker(**defaults) as kafka:
+        operator = Operator(tmp_path, [kafka.bootstrap], capsys)
+        operator.apply(f"topics: {{a: {{config: {{{setting}}}}}}}")
+        assert bool(operator.plan("topics: {a: }")["undeclared"]) is needs_prune
 
 
 def test_equivalent_spellings_of_a_value_do_not_count_as_changes(operator: Operator) -> None:
@@ -214,6 +296,15 @@ def with_certificates(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Ite
             )
             for name in ("node-client", "ana", "bo")
         }
+
+
+def test_unsetting_a_retention_requires_prune_if_the_brokers_defaults_are_hidden(
+    with_certificates: dict[str, Operator],
+) -> None:
+    with_certificates["node"].apply(
+        "topics: {a: {config: {retention.ms: 3600000}}}\nacls: {bo: [{allow: all, topic: a}]}"
+    )
+    assert with_certificates["bo"].plan("topics: {a: }")["undeclared"] == ["setting retention.ms of topic a"]
 
 
 def test_prune_keeps_the_acls_for_the_certificate_it_authenticates_with(

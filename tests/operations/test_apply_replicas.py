@@ -29,7 +29,10 @@ async def move(cluster: SmallCluster, goal: Goal) -> None:
 
 
 async def plan(cluster: SmallCluster, topics: dict[str, TopicDeclaration]) -> list[PlannedChange]:
-    return [change async for change in plan_topics(cluster.client, topics, partial(move, cluster))]
+    return [
+        change
+        async for change in plan_topics(cluster.client, topics, prune=False, move=partial(move, cluster))
+    ]
 
 
 def test_an_ongoing_reassignment_does_not_count_as_a_replication_factor_change() -> None:

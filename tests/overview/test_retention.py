@@ -3,6 +3,7 @@
 import pytest
 
 from ottla.overview.retention import Excess, describe_excess, excess_of
+from ottla.overview.topic_changes import data_loss_warnings
 
 _SETTINGS = {
     "cleanup.policy": "delete",
@@ -42,3 +43,8 @@ def test_the_preview_says_when_the_remaining_records_go(
     text = " ".join(describe_excess([Excess(2_000, 0, 2_000)], 3_000, _SETTINGS | changes))
     assert "About 2000 can stay" in text
     assert f"within {deadline}." in text if deadline else "within" not in text
+
+
+def test_unsetting_tiered_storage_loses_data_only_if_it_was_enabled() -> None:
+    assert list(data_loss_warnings("remote.storage.enable", "true", None))
+    assert not list(data_loss_warnings("remote.storage.enable", "false", None))

@@ -20,6 +20,7 @@ from ottla.overview.lagging_groups import LaggingGroups
 from ottla.overview.phrases import join_truncated
 from ottla.overview.retention import Excess, describe_excess, excess_of, limit_of
 from ottla.overview.text import Text
+from ottla.overview.topic_defaults import fetch_retention_defaults
 from ottla.overview.topic_names import is_internal_state_topic
 from ottla.overview.topics import PartitionState
 from ottla.overview.units import to_base_unit, with_unit
@@ -31,6 +32,8 @@ MOVES_KEYS: Final = Text(
 )
 _LIMITS: Final = ("retention.ms", "retention.bytes")
 _RETENTION_KEYS: Final = (*_LIMITS, "cleanup.policy")
+_COMPACTION_DELAYS: Final = ("delete.retention.ms", "min.compaction.lag.ms")
+"""How long compaction keeps tombstones and replaced values."""
 
 
 class TopicChange(NamedTuple):
@@ -69,7 +72,7 @@ class TopicPlanner:
         call = configs.alter_configs(self._resource, new, reset)
         await validate(self._cluster, call)
 
-        defaults = await self._default_retention() if reset else {}
+        defaults = await fetch_retention_defaults(self._cluster) if reset else {}
         after = {key: value for key, value in old.items() if key not in reset} | new
         after = defaults | after
         effects = [_difference(key, old.get(key, ""), after.get(key)) for key in given]
@@ -164,16 +167,6 @@ class TopicPlanner:
             excess.append(excess_of(values, records=records, too_old=too_old, size=size))
         return excess
 
-    async def _default_retention(self) -> dict[str, str]:
-        """Return the brokers' default retention settings, or as many as the user is allowed to see."""
-        broker = ConfigResource(ConfigResourceType.BROKER, str(min(self._cluster.view.nodes)))
-        values = await self._visible_values(broker)
-        defaults = {key: values[f"log.{key}"] for key in _RETENTION_KEYS if f"log.{key}" in values}
-        for key, unit_ms in (("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)):
-            if key in values:
-                defaults.setdefault("retention.ms", str(max(-1, int(values[key]) * unit_ms)))
-        return defaults
-
     async def _visible_values(self, resource: ConfigResource) -> dict[str, str]:
         described = await call_or_none(self._cluster, configs.describe_configs([resource])) or {}
         return {entry.name: entry.value for entry in described.get(resource, ()) if entry.value is not None}
@@ -184,10 +177,12 @@ def data_loss_warnings(key: str, old: str, new: str | None) -> Iterator[Text]:
 
     `new` must be a valid value, or None for a default that isn't known.
     """
-    if key in _RETENTION_KEYS and new is None:
+    if key in (*_RETENTION_KEYS, *_COMPACTION_DELAYS) and new is None:
         yield Text("Loses data if the brokers' default retains less than {key}={old}.", key=key, old=old)
     elif key in _LIMITS and limit_of(new) < limit_of(old):
         yield Text("Loses data: records that exceed the new, lower {key} are deleted.", key=key)
+    elif key in _COMPACTION_DELAYS and limit_of(new) < limit_of(old):
+        yield Text("Loses data: compaction removes old values or tombstones sooner.")
     elif key == "remote.storage.enable" and old == "true" and (new or "false").lower() != old:
         yield Text("Loses data: the history in tiered storage is deleted. Only the local records stay.")
     elif key == "cleanup.policy" and new:

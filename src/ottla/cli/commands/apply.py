@@ -36,7 +36,11 @@ from ottla.web.http_client import PeerUnreachable
 @click.command()
 @cluster_options("DIRECTORY", is_change=True)
 @service_url_options
-@click.option("--prune", is_flag=True, help="Delete resources that aren't listed in the files' sections.")
+@click.option(
+    "--prune",
+    is_flag=True,
+    help="Delete resources that aren't in the files' sections, and unset settings even if that loses data.",
+)
 @click.option("--dry-run", is_flag=True, help="Show the diff without applying it.")
 @yes_option
 @json_option
@@ -52,15 +56,16 @@ def command(
 ) -> None:
     """Update a cluster to match a YAML file or a directory of YAML files.
 
-    The command shows a diff first. It makes no changes if any file is invalid, and only deletes resources if
-    you pass --prune. Use `export` to generate the files from an existing cluster.
+    The command shows a diff first. It makes no changes if any file is invalid. Without --prune, it doesn't
+    delete resources, or unset a topic setting if that could lose data. Use `export` to generate the files
+    from an existing cluster.
     """
     reject_json_with_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
 
     async def apply(cluster: Cluster) -> None:
         async with AsyncExitStack() as clients:
             with progress("Comparing"):
-                planned = await _plan(cluster, files, clients, target=target, user=user)
+                planned = await _plan(cluster, files, clients, target=target, user=user, prune=prune)
             await apply_plan(planned, prune=prune, dry_run=dry_run, yes=yes, as_json=as_json)
 
     try:
@@ -75,7 +80,13 @@ def command(
 
 
 async def _plan(
-    cluster: Cluster, files: Files, clients: AsyncExitStack, *, target: TargetCluster, user: str | None
+    cluster: Cluster,
+    files: Files,
+    clients: AsyncExitStack,
+    *,
+    target: TargetCluster,
+    user: str | None,
+    prune: bool,
 ) -> list[PlannedChange]:
     """Return all planned changes, ordered so that each one runs after those it depends on."""
 
@@ -88,7 +99,7 @@ async def _plan(
     declared = files.declared
     changes: list[PlannedChange] = []
     planners: list[tuple[Any, Callable[..., AsyncIterator[PlannedChange]]]] = [
-        (declared.topics, partial(plan_topics, move=move)),
+        (declared.topics, partial(plan_topics, move=move, prune=prune)),
         (declared.groups, plan_groups),
         (declared.users, plan_users),
         (declared.quotas, plan_quotas),

@@ -13,6 +13,7 @@ from ottla.operations.apply.change import PlannedChange, difference, resource_er
 from ottla.operations.apply.declarations import GroupDeclaration
 from ottla.overview.brokers import validate
 from ottla.overview.topic_changes import data_loss_warnings
+from ottla.overview.topic_defaults import fetch_retention_defaults
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
@@ -30,32 +31,53 @@ def own_config(entries: Sequence[ConfigEntry]) -> dict[str, str]:
 
 
 async def config_changes(
-    cluster: Cluster, resource: ConfigResource, entries: Sequence[ConfigEntry], wanted: Mapping[str, str]
+    cluster: Cluster,
+    resource: ConfigResource,
+    entries: Sequence[ConfigEntry],
+    wanted: Mapping[str, str],
+    *,
+    prune: bool = False,
 ) -> list[PlannedChange]:
-    """Return the change that makes the resource's own settings match `wanted`, if a change is needed."""
+    """Return the changes that make the resource's own settings match `wanted`.
+
+    Unless `prune` is true, a setting stays if unsetting it could lose data. Each such setting is returned as
+    a separate deletion, so that the user learns about it.
+    """
     old = own_config(entries)
     new = {
         key: old[key] if key in old and _is_equal(old[key], value) else value for key, value in wanted.items()
     }
-    if new == old:
-        return []
-
-    call = alter_configs(resource, new, deleted=sorted(old.keys() - new))
-    await validate(cluster, call)
-
-    changed = [entry for entry in entries if old.get(entry.name) != new.get(entry.name)]
-    warnings = [
-        warning
-        for entry in changed
-        for warning in data_loss_warnings(entry.name, entry.value or "", new.get(entry.name))
-    ]
+    unset = sorted(old.keys() - new)
+    is_topic = resource.type is ConfigResourceType.TOPIC
+    after = (await fetch_retention_defaults(cluster) if is_topic and unset else {}) | new
+    warnings = {
+        entry.name: list(data_loss_warnings(entry.name, entry.value or "", after.get(entry.name)))
+        for entry in entries
+        if old.get(entry.name) != new.get(entry.name)
+    }
 
     name = f"{resource.type.name.lower()} {resource.name}"
-    return [
+    kept = [] if prune else [key for key in unset if warnings[key]]
+    deletions = [
         PlannedChange(
-            "change", name, partial(cluster.call, call), details=difference(old, new), warnings=warnings
+            "delete", f"setting {key} of {name}", partial(cluster.call, alter_configs(resource, {}, [key]))
         )
+        for key in kept
     ]
+    result = new | {key: old[key] for key in kept}
+    if result == old:
+        return deletions
+
+    call = alter_configs(resource, new, deleted=[key for key in unset if key not in kept])
+    await validate(cluster, call)
+    change = PlannedChange(
+        "change",
+        name,
+        partial(cluster.call, call),
+        details=difference(old, result),
+        warnings=[warning for key in warnings if key not in kept for warning in warnings[key]],
+    )
+    return [change, *deletions]
 
 
 async def export_groups(cluster: Cluster) -> dict[str, GroupDeclaration]:

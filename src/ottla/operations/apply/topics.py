@@ -63,7 +63,7 @@ async def internal_state_topics(cluster: Cluster) -> list[str]:
 
 
 async def plan_topics(
-    cluster: Cluster, wanted: Mapping[str, TopicDeclaration], move: MoveReplicas
+    cluster: Cluster, wanted: Mapping[str, TopicDeclaration], move: MoveReplicas, *, prune: bool
 ) -> AsyncIterator[PlannedChange]:
     existing = {topic.name: topic for topic in await _topics_after_moves(cluster)}
     configs = await describe_configs(cluster, sorted(wanted.keys() & existing))
@@ -82,7 +82,7 @@ async def plan_topics(
                 continue
 
             resource = ConfigResource(ConfigResourceType.TOPIC, name)
-            changes = await config_changes(cluster, resource, configs[name], topic.config)
+            changes = await config_changes(cluster, resource, configs[name], topic.config, prune=prune)
             counts = _replica_counts(existing[name])
             if (factor := topic.replication_factor) and counts != {factor}:
                 goal = Goal(topics=frozenset({name}), replication_factor=factor)
