@@ -67,3 +67,14 @@ def test_only_the_key_variants_of_the_built_in_plugins_read_the_key():
     assert readers == {
         plugin.class_name for plugin in transforms.PLUGINS if plugin.class_name.endswith("$Key")
     }
+
+
+def test_a_tombstone_deletes_its_row_after_value_to_key(tmp_path):
+    file = tmp_path / "report.db"
+    file.touch()
+    config = chain("ValueToKey fields=a") | {"topics": "t", "connection.url": f"jdbc:sqlite:{file}"}
+    config |= {"auto.create": "true", "pk.mode": "record_key", "delete.enabled": "true"}
+    with SinkDriver(SqlSink, config) as sink:
+        sink.write({"a": 7, "b": 1}, None, key={"a": 7, "ward": "x"})
+    with closing(sqlite3.connect(file)) as database:
+        assert database.execute("select * from t").fetchall() == []

@@ -147,6 +147,7 @@ class Pipeline:
 
         sink = connector if isinstance(connector, Sink) else None
         self._uses_key = sink is None or _is_key_used(self._chain, sink)
+        self._replaces_key = any(link.replaces_key for link in self._chain)
         reader = partial(TypeReader, sink=sink, has_transformations=bool(self._chain))
         self._key_reader = reader(type_header.KEY_HEADER, self.key_converter)
         self._value_reader = reader(type_header.VALUE_HEADER, self.value_converter)
@@ -205,7 +206,8 @@ class Pipeline:
         headers = self._decode_headers(topic, raw_headers) if raw_headers else ()
 
         try:
-            if not self._uses_key:
+            # A tombstone has no value, so its new key can only come from its old one.
+            if not self._uses_key and not (self._replaces_key and raw_value is None):
                 key_schema = key = None
             elif headers:
                 key_schema, key, headers = self._key_reader.read(topic, raw_key, headers)

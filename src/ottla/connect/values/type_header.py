@@ -79,6 +79,11 @@ def type_of_field(record: Record, path: str) -> str:
 
 
 def header_of(name: str, types: Types) -> Header:
+    return _header_of(name, tuple(types.items()))
+
+
+@lru_cache(256)
+def _header_of(name: str, types: tuple[tuple[str, str], ...]) -> Header:
     return Header(name, urlencode(types, safe=":[]"), _STRING)
 
 
