@@ -7,6 +7,7 @@ as Ottla's client reads and writes it.
 
 from collections.abc import Mapping
 from datetime import date, time, timedelta
+from decimal import Decimal
 from functools import lru_cache, partial
 from typing import Any, Final
 
@@ -21,6 +22,7 @@ _DAY_NS: Final = 86_400 * _SECOND_NS
 _CYCLE_DAYS: Final = 146_097
 """The calendar repeats every 400 years, which is this many days."""
 _UNAVAILABLE_NUMBERS: Final = list(PLACEHOLDER.encode())
+_SCALARS: Final = frozenset({str, int, float, bool, Decimal, type(None)})
 _PLAIN_TYPES: Final = {
     "date": "date-text",
     "time": "time-local",
@@ -65,9 +67,7 @@ def speller(logical: str) -> Convert | None:
 
 def plain_value(schema: Schema | None, value: Any) -> Any:
     """Return a value with all its fields in the plain form, so that its schema can be dropped."""
-    if schema is None:
-        return iso_text(value) if isinstance(value, date | time) else value
-    return (_OF_SCHEMAS.get(schema) or unchanged)(value)
+    return _with_iso_texts(value) if schema is None else (_OF_SCHEMAS.get(schema) or unchanged)(value)
 
 
 def iso_text(value: date | time) -> str:
@@ -78,6 +78,13 @@ def iso_text(value: date | time) -> str:
 def is_unavailable_array(items: object) -> bool:
     """Return whether an array is capture's placeholder. Its numbers aren't dates, and sinks look for them."""
     return items == _UNAVAILABLE_NUMBERS
+
+
+def _with_iso_texts(value: Any) -> Any:
+    """Spell out the dates and times that a transformation has put into a value without a schema."""
+    if value.__class__ is dict and not _SCALARS.issuperset(map(type, value.values())):
+        return {name: _with_iso_texts(item) for name, item in value.items()}
+    return iso_text(value) if isinstance(value, date | time) else value
 
 
 def _spellers_by_class(logical: str) -> Mapping[type, Convert]:

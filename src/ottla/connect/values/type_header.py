@@ -103,11 +103,15 @@ def unsealed(text: str, data: bytes) -> str:
     return types if not checksum or checksum == f"{crc32(data):08x}" else ""
 
 
-def _fields(schema: Schema) -> Mapping[str, Schema]:
-    if is_logical(schema):
-        return {WHOLE: schema}
+def row_schema(schema: Schema) -> Schema:
+    """Return the schema of a change event's rows. Any other value is its own row."""
     is_event = schema.fields.keys() >= ENVELOPE and schema.fields["source"].type is Type.STRUCT
-    return (schema.fields["after"] if is_event else schema).fields or {WHOLE: schema}
+    return schema.fields["after"] if is_event else schema
+
+
+def _fields(schema: Schema) -> Mapping[str, Schema]:
+    fields = {} if is_logical(schema) else row_schema(schema).fields
+    return fields or {WHOLE: schema}
 
 
 def _of_schema(schema: Schema) -> Types:

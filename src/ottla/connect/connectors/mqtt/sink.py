@@ -130,9 +130,11 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
 def _key_text(key: object) -> str:
     if isinstance(key, bytes):
         return key.decode(errors="surrogateescape")  # `check_name` rejects surrogates
-    if isinstance(key, str | int | Decimal):
-        return str(key)
+    if isinstance(key, str):
+        return key
+    if isinstance(key, int | float | Decimal):
+        return write_json(write_schemaless(key)).decode()
     raise DataError(
-        "mqtt.topic contains {key}, so the key must be a string or an integer. If it has fields, choose one "
+        "mqtt.topic contains {key}, so the key must be a string or a number. If it has fields, choose one "
         "with ExtractField$Key."
     )

@@ -8,13 +8,18 @@ from typing import Any, Final, Literal, NamedTuple
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import SinkRecord
+from ottla.connect.api.schema import Schema
 from ottla.connect.values import debezium
+from ottla.connect.values.logical_types import logical_type
+from ottla.connect.values.plain_form import plain_value
+from ottla.connect.values.schema_cache import SchemaCache
 from ottla.connect.values.type_header import (
     KEY_HEADER,
     VALUE_HEADER,
     WHOLE,
     Types,
     field_types,
+    row_schema,
 )
 
 Action = Literal["insert", "upsert", "update", "patch", "delete", "truncate"]
@@ -74,6 +79,8 @@ class Planner:
         if value is None:
             return RowChange(record.topic, "delete", key, tuple(key), key_types)
 
+        if record.value_schema is not None:
+            value = _with_plain_parts(row_schema(record.value_schema), value)
         types = {**field_types(record, record.value_schema, VALUE_HEADER), **key_types}
         if self.fields:
             value = {name: item for name, item in value.items() if name in self.fields}
@@ -97,7 +104,7 @@ class Planner:
                 return self._select(value, "value"), {}
 
         types = field_types(record, record.key_schema, KEY_HEADER)
-        if isinstance(record.key, dict):
+        if isinstance(record.key, dict) and WHOLE not in types:  # a decimal can be a struct
             return self._select(record.key, "key"), types
         if record.key is None:
             raise DataError("The record has no key, but pk.mode=record_key requires one.")
@@ -110,3 +117,16 @@ class Planner:
         if not key or None in key.values():
             raise DataError(f"The record's {part} is missing a primary key field. Check pk.fields.")
         return key
+
+
+def _with_plain_parts(schema: Schema, row: dict[str, Any]) -> dict[str, Any]:
+    """Spell out the fields of nested structs and maps, because a JSON column doesn't keep their schemas."""
+    nested = _NESTED_FIELDS.get(schema)
+    return row | {name: plain_value(field, row.get(name)) for name, field in nested} if nested else row
+
+
+def _nested_fields(schema: Schema) -> list[tuple[str, Schema]]:
+    return [field for field in schema.fields.items() if logical_type(field[1]).startswith(("struct", "map"))]
+
+
+_NESTED_FIELDS: Final = SchemaCache(_nested_fields, 1000)
