@@ -11,16 +11,22 @@ from ottla.client.schemas.as_json import read_message
 from ottla.client.schemas.avro_logical import as_object, with_logical_types
 from ottla.client.schemas.avro_plain import plain_avro
 from ottla.client.schemas.schema import ResolvedSchema, parsed
+from ottla.schemas.avro.types import Type
 
 
 def to_objects(schema: ResolvedSchema, content: bytes) -> Any:
     """Decode the payload that follows the schema id. Raises ValueError or RegistryError."""
     match schema.kind:
         case "AVRO":
-            return with_logical_types(plain_avro(schema).decode(content), parsed(schema).model, as_object)
+            return with_logical_types(plain_avro(schema).decode(content), parsed(schema).model, _as_declared)
         case "PROTOBUF":
             return _convert_message(read_message(schema, content))
     return json.loads(content)
+
+
+def _as_declared(datum: Any, type_: Type) -> Any:
+    """Convert only Avro's own logical types, as the `Avro` serde does."""
+    return as_object(datum, type_) if "logicalType" in type_.attributes else datum
 
 
 def _convert_message(message: Any) -> Any:

@@ -31,6 +31,15 @@ _TIME_TYPES: Final = {
     ("long", "time-micros"),
     *(("long", f"{local}timestamp-{unit}") for local in ("", "local-") for unit in _FRACTION_DIGITS),
 }
+_DEBEZIUM_TIMES: Final = {
+    "io.debezium.time.Date": "date",
+    "io.debezium.time.Time": "time-millis",
+    "io.debezium.time.MicroTime": "time-micros",
+    "io.debezium.time.Timestamp": "local-timestamp-millis",
+    "io.debezium.time.MicroTimestamp": "local-timestamp-micros",
+    "io.debezium.time.NanoTimestamp": "local-timestamp-nanos",
+}
+"""Connect's converters only name these types, although Avro has logical types with the same encoding."""
 _PLAIN_KINDS: Final = frozenset({"null", "boolean", "int", "long", "double", "bytes", "string"})
 """The kinds whose values need no conversion, unless an attribute gives them a logical type."""
 _DURATION: Final = Struct("<III")
@@ -58,7 +67,8 @@ def is_time(type_: Type) -> bool:
 
 
 def _logical_name(type_: Type) -> str:
-    return str(type_.attributes.get("logicalType", ""))
+    attributes = type_.attributes
+    return str(attributes.get("logicalType") or _DEBEZIUM_TIMES.get(str(attributes.get("connect.name")), ""))
 
 
 def with_logical_types(datum: Any, type_: Type, convert: Converter, *, has_labels: bool = False) -> Any:

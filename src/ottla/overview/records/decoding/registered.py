@@ -191,7 +191,7 @@ def decode_avro_tree(schema: "ResolvedSchema", content: bytes, *, has_labels: bo
 @lru_cache(1_000)
 def _needs_conversion(schema: "ResolvedSchema") -> bool:
     sources = [schema.text, *(text for _, text in schema.dependencies())]
-    return any('"logicalType"' in source or '"float"' in source for source in sources)
+    return any(mark in source for source in sources for mark in ('"logicalType"', '"float"', '"io.debezium.'))
 
 
 @lru_cache(1_000)
