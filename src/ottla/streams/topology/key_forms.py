@@ -12,7 +12,9 @@ from ottla.client.serdes.serde import format_name
 from ottla.streams.state.stores.key_value import KeyValueStore
 from ottla.streams.topology.graph import TopologyError
 
-_JSON_START: Final = re.compile(rb'\{\s*"[^"]*"(?=\s*:.*\}\Z)|"(?=.*"\Z)', re.DOTALL)
+_JSON_START: Final = re.compile(
+    rb'\{"schema":.*?,"payload":|\{\s*"[^"]*"(?=\s*:.*\}\Z)|"(?=.*"\Z)', re.DOTALL
+)
 _SEVERAL: Final = 3
 _NAMES: Final = {b"": "plain text", b'"': "in JSON's quotes"}
 _MISMATCH: Final = (
@@ -30,7 +32,8 @@ class KeyForms:
         self.subject = subject
         self._keys: set[bytes] = set()
         self.forms: set[bytes] = set()
-        """Each form is the start of its keys: nothing, a quote, or an object's first field name."""
+        """Each form is the start of its keys: nothing, a quote, an object's first field name, or the
+        schema in `JsonConverter`'s envelope."""
 
     @property
     def has_several(self) -> bool:
