@@ -25,7 +25,7 @@ INTEGRATION: Shards = {
     "cluster": ["tests/system"],
     "commands": ["tests/cli", "tests/operations", "tests/system/e2e/commands", "tests/system/e2e/operations"],
     "connect": ["tests/connect", "tests/system/connect"],
-    "connectors": ["tests/system/connectors"],
+    "connectors": ["tests/system/connectors", "tests/system/meaning"],
     "console": ["tests/console", "tests/overview", "tests/system/console", "tests/system/hospital"],
     "docs": ["tests/docs"],
     "kafka": ["tests/system/differential", "tests/system/interchange"],
