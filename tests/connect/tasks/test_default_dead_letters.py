@@ -1,22 +1,27 @@
 """The dead-letter topics that MLLP and MQTT sources get if their settings name none."""
 
 import asyncio
+from pathlib import Path
 
 import pytest
 
 from ottla.client import Admin, Producer
+from ottla.client.admin import ALL_OPERATIONS, Acl, PatternType, PermissionType, ResourceType
 from ottla.client.core.dead_letter import CONNECT, letter_headers
+from ottla.connect import ConnectError
 from ottla.connect.config.connector_config import configure_connector
 from ottla.connect.connectors.hl7.source import MllpSource
 from ottla.connect.connectors.mqtt.source import MqttSourceConnector
 from ottla.connect.core.task_spec import TaskId, TaskSpec
 from ottla.connect.tasks.source.runner import SourceRunner
-from ottla.testing import Kafka
+from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
+from ottla.testing import Kafka, broker
 from tests.connect.connectors.hl7.samples import frame
 from tests.connect.tasks.running import Storage, in_loop, read, running, until, values, worker_config
 from tests.overview.letters import operating
 from tests.schemas.hl7_samples import admission
 from tests.support.oracle.ports import free_ports
+from tests.system.connectors.mosquitto import Device, Mosquitto
 
 pytestmark = pytest.mark.integration
 
@@ -137,3 +142,36 @@ async def test_the_former_default_topic_cannot_be_used_to_write_to_other_topics(
         await operator.replay_all()
         await operator.until(lambda letters: all(letter.obstacle for letter in letters))
     assert await values(kafka, other) == []
+
+
+@pytest.mark.needs("mosquitto_passwd")
+@in_loop
+async def test_an_mqtt_source_runs_without_its_default_topic_until_it_needs_it(tmp_path: Path) -> None:
+    acls = {"authorizer_class_name": STANDARD_AUTHORIZER, "allow_everyone_if_no_acl_found": "true"}
+    denied = Acl(
+        ResourceType.TOPIC, "dlq.", PatternType.PREFIXED, "User:*", "*", ALL_OPERATIONS, PermissionType.DENY
+    )
+    with (
+        broker(**acls) as kafka,
+        Mosquitto(tmp_path, "log_type all") as server,
+        Device(server.port) as device,
+    ):
+        async with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+            await admin.create_acls([denied])
+        settings = {
+            "name": "monitors",
+            "connector.class": "MqttSourceConnector",
+            "mqtt.server.uri": server.uri,
+        }
+        task = source_task(kafka.bootstrap, settings | {"mqtt.topics": "ward", "mqtt.payload.format": "text"})
+        run = asyncio.create_task(task.run())
+        await until(lambda: run.done() or "Sending SUBACK" in server.log)
+
+        device.publish("ward", [b"72"])
+        await until(lambda: run.done() or task.progress.records)
+        assert not run.done()
+
+        device.publish("ward", [b"\xff"])
+        with pytest.raises(ConnectError, match=r"dlq\.monitors"):
+            await run
+        assert server.log.count("Received PUBACK from ottla-monitors") == 1

@@ -2,11 +2,13 @@
 
 import asyncio
 import json
+from collections.abc import Mapping
 from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
 
 from ottla.client.core.dead_letter import group_of, reader_name
+from ottla.connect.connectors.dead_letter_topic import default_dead_letter_topic
 from ottla.console.pages.connector_descriptions import DESCRIPTIONS
 from ottla.console.pages.connector_form import connector_form
 from ottla.console.pages.dead_letters import COUNTING_S
@@ -83,8 +85,8 @@ async def show_connector(request: ConsoleRequest) -> Response:
     dead_topic = (config.get("errors.deadletterqueue.topic.name") or "").strip()
     if not dead_topic and takes_requests:
         dead_topic = readers.state_topic_of(reader).dead_letter_topic
-    if not dead_topic and "MllpSource" in (config.get("connector.class") or ""):
-        dead_topic = f"{config.get('topic')}.failed"  # the only source with a default dead-letter topic
+    if not dead_topic:
+        dead_topic = _default_dead_letter_topic(name, config)
 
     connector = next((connector for connector in connectors if connector.name == name), Connector(name))
     return request.render(
@@ -289,3 +291,12 @@ PAGES: Final = [
     Page("POST", "/connectors/{name}/requests", request_snapshot),
     Page("POST", "/connectors/{name}/delete", delete_connector),
 ]
+
+
+def _default_dead_letter_topic(name: str, config: Mapping[str, str | None]) -> str:
+    """Return the dead-letter topic that a source chooses if its settings name none, or an empty string."""
+    class_name = config.get("connector.class") or ""
+    if "MllpSource" in class_name and not (config.get("transforms") or "").strip():
+        return f"{config.get('topic')}.failed"
+    has_default = "MllpSource" in class_name or "MqttSource" in class_name
+    return default_dead_letter_topic({"name": name}) if has_default else ""

@@ -39,7 +39,6 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
     keeps_partition_order = True
     ignored_keys = JAVA_TLS_KEYS
     refused_keys = REFUSED_KEYS
-    default_versions = ("5", "3.1.1")  # a 3.1.1 server acknowledges the messages that it forbids
 
     mqtt_topic: str = setting(default="{topic}", check=_check_topic, importance="HIGH")
     """The MQTT topic to publish to.

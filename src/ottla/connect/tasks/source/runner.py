@@ -191,7 +191,9 @@ class SourceRunner(BaseRunner, ReplayTarget):
         producer = await self._start_producer(self._settings)
         with self._steps.step("the stored offsets"):
             stored = await self._storage.load()
-        if self._dead_letters.topic:
+        # Nobody may have granted access to a default topic. That needn't stop a source before its first dead
+        # letter, unless the source would lose what it has received.
+        if self._dead_letters.topic and (self._needs_drain or not self._dead_letters.is_default):
             await self._topics.ensure_topic(self._dead_letters.topic)
 
         is_strict = self._configured.config.errors_tolerance != "all"
