@@ -63,7 +63,7 @@ DIFFERENCES = [
     ),
     Difference(
         "validate a (converter|transformation|predicate)",
-        "nulls are not replaced by default, and a mask has the setting optional.fields",
+        "nulls are not replaced by default, and some transformations have the setting optional.fields",
         lambda kafka, ours: _without_safeguards(ours) == _without_safeguards(kafka),
     ),
     Difference(
