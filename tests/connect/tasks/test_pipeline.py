@@ -18,7 +18,7 @@ def pipeline(keys: dict[str, str], worker: dict[str, str] | None = None) -> Pipe
 
 def value_of(chain: Pipeline, value: str) -> bytes | None:
     encoded = chain.encode(SourceRecord(topic="t", value=value))
-    return None if encoded is None else encoded[1]
+    return None if encoded is None else encoded[2]
 
 
 def test_a_converter_takes_its_settings_from_the_config_that_names_its_class() -> None:
@@ -32,7 +32,7 @@ def test_a_record_keeps_all_its_fields_on_a_round_trip_through_kafka() -> None:
     encoded = chain.encode(
         SourceRecord(topic="t", value="v", key="k", partition=2, timestamp_ms=5, headers=headers)
     )
-    assert encoded == ("t", b"v", b"k", [("h", b"1"), ("h", None)], 2, 5)
+    assert encoded == ("t", b"k", b"v", [("h", b"1"), ("h", None)], 2, 5)
     record = chain.decode(ConsumerRecord("t", 2, 9, 5, b"k", b"v", (("h", b"1"), ("h", None))))
     assert record is not None
     assert (record.key, record.value, record.headers, record.offset, record.timestamp_ms) == (

@@ -32,7 +32,7 @@ class Keyless(Collector):
 def written(settings=None, **fields):
     pipeline = Pipeline(configured(Lines(), settings), WORKER)
     encoded = pipeline.encode(SourceRecord(topic="t", **{"value": None, **fields}))
-    topic, value, key, headers, _, _ = encoded
+    topic, key, value, headers, _, _ = encoded
     return ConsumerRecord(topic, 0, 0, 0, key, value, tuple(headers))
 
 

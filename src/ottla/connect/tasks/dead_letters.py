@@ -76,17 +76,17 @@ class DeadLetters:
 
         # Avoid reusing an old record's timestamp, or retention could delete its dead letter immediately.
         timestamp_ms = None if self._has_context or record.timestamp < 0 else record.timestamp
-        return self.topic, record.value, record.key, headers, None, timestamp_ms
+        return self.topic, record.key, record.value, headers, None, timestamp_ms
 
     def for_rejected_record(
         self, record: Encoded, partition: Position | None, offset: Position | None, error: StageError
     ) -> Encoded:
         """Return the dead letter for a source record that Kafka rejected."""
-        topic, value, key, headers, topic_partition, timestamp_ms = record
+        topic, key, value, headers, topic_partition, timestamp_ms = record
         location = {"topic": topic, "partition": topic_partition, **_location(partition, offset)}
         valid = [(name, data) for name, data in headers if isinstance(name, str)]
         headers = self._headers(valid, location, error, timestamp_ms=timestamp_ms)
-        return self.topic, value, key, headers, None, None
+        return self.topic, key, value, headers, None, None
 
     def for_source_record(self, record: SourceRecord, error: StageError) -> Encoded:
         """Return the dead letter for a record as the source produced it, before any transformations."""
@@ -108,7 +108,7 @@ class DeadLetters:
 
         own = [self._header(record.topic, header) for header in record.headers if isinstance(header, Header)]
         headers = self._headers(own, location, error, timestamp_ms=record.timestamp_ms, obstacle=obstacle)
-        return self.topic, value, key, headers, None, None
+        return self.topic, key, value, headers, None, None
 
     def for_oversized_record(
         self, partition: Position | None, offset: Position | None, error: StageError, start: bytes | None
@@ -118,7 +118,7 @@ class DeadLetters:
         The dead letter holds the record's source offset, and its first bytes if `start` is given.
         """
         headers = self._headers(None, _location(partition, offset), error, obstacle=ReplayObstacle.NO_CONTENT)
-        return self.topic, start or None, None, headers, None, None
+        return self.topic, None, start or None, headers, None, None
 
     def restore(self, letter: DeadLetter) -> SourceRecord | Encoded:
         """Rebuild a source record from its dead letter.
@@ -133,7 +133,7 @@ class DeadLetters:
         if not letter.has_content or topic in self._internal_topics:
             raise DataError("The dead letter does not contain a record that a source may write.")
         if "value.format" not in letter.context:
-            return topic, stored.value, stored.key, letter.original_headers, partition, timestamp_ms
+            return topic, stored.key, stored.value, letter.original_headers, partition, timestamp_ms
 
         key_schema, key = self._formats.decode(letter.context.get("key.format", "bytes"), stored.key)
         value_schema, value = self._formats.decode(letter.context["value.format"], stored.value)

@@ -38,7 +38,7 @@ _INVALID_TOPIC: Final = (
 """The error message for an invalid topic. It omits the topic name, which may contain record content."""
 RawHeaders = Sequence[tuple[str, bytes | None]]
 Encoded = tuple[str, bytes | None, bytes | None, RawHeaders, int | None, int | None]
-"""A serialized record, as a tuple of topic, value, key, headers, partition and timestamp.
+"""A serialized record, as a tuple of topic, key, value, headers, partition and timestamp.
 
 This is a plain tuple, because a NamedTuple takes several times as long to create.
 """
@@ -187,7 +187,7 @@ class Pipeline:
             self.forms.note(record)
             added = self._type_writer.headers(record, key, value)
             raw_headers = [*raw_headers, *self._encode_headers(topic, added)] if added else raw_headers
-        return topic, value, key, raw_headers, record.partition, record.timestamp_ms
+        return topic, key, value, raw_headers, record.partition, record.timestamp_ms
 
     def encode_key(
         self, topic: str, key: object

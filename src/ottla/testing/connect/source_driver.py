@@ -274,7 +274,7 @@ class SourceDriver(Driver):
         if transformed is None or encoded is None:
             return None
 
-        topic, value, key, headers, _, timestamp_ms = encoded
+        topic, key, value, headers, _, timestamp_ms = encoded
         timestamp_ms = wall_ms() if timestamp_ms is None else timestamp_ms
         raw = ConsumerRecord(topic, 0, self._log_ends[topic], timestamp_ms, key, value, tuple(headers))
         self._log_ends[topic] += 1

@@ -35,7 +35,7 @@ class InDrivers:
         for record in self._source.read(count) if count else self._source.poll():
             encoded = self._source._pipeline.encode(record)
             assert encoded is not None
-            topic, value, key, headers, *_ = encoded
+            topic, key, value, headers, *_ = encoded
             self._sink._log.append(
                 ConsumerRecord(topic, 0, len(self._sink._log), 0, key, value, tuple(headers))
             )

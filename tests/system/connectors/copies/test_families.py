@@ -63,7 +63,7 @@ class Link:
             for record in records + records[-self._random.randint(1, 40) :]:
                 encoded = self.source._pipeline.encode(record)
                 assert encoded is not None
-                topic, value, key, headers, *_ = encoded
+                topic, key, value, headers, *_ = encoded
                 await producer.enqueue(topic.rpartition(".")[2], value, key=key, headers=headers)
 
     async def consume(self, families: Families, count: float = inf) -> None:

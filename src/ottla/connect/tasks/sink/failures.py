@@ -164,5 +164,5 @@ class SinkFailures:
 
     async def _send(self, letter: Encoded) -> None:
         assert self.producer is not None, "a dead-letter topic must be configured"
-        topic, value, key, headers, _, timestamp_ms = letter
+        topic, key, value, headers, _, timestamp_ms = letter
         await self.producer.send(topic, value, key=key, headers=headers, timestamp_ms=timestamp_ms)

@@ -181,7 +181,7 @@ class TransactionalWriter(SourceWriter):
 
         await self._producer.abort_transaction()
         self._producer.begin_transaction()
-        for _, (topic, value, key, headers, partition, timestamp_ms) in sorted(written, key=itemgetter(0)):
+        for _, (topic, key, value, headers, partition, timestamp_ms) in sorted(written, key=itemgetter(0)):
             await self._producer.enqueue(
                 topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms
             )
@@ -205,7 +205,7 @@ class TransactionalWriter(SourceWriter):
         if self._written is None:
             return
 
-        for _, (_, value, key, headers, _, _) in self._written[self._counted :]:
+        for _, (_, key, value, headers, _, _) in self._written[self._counted :]:
             self._written_bytes += len(value or b"") + len(key or b"") + _RECORD_BYTES
             if headers:
                 self._written_bytes += sum(len(data or b"") + _RECORD_BYTES for _, data in headers)

@@ -251,7 +251,7 @@ class SourceWriter:
         )
 
     def _receipt(self, receipt: StateRecord) -> Outgoing:
-        encoded = receipt.topic, receipt.value, receipt.key, (), 0, None
+        encoded = receipt.topic, receipt.key, receipt.value, (), 0, None
         return Outgoing(None, False, None, False, None, None, encoded=encoded, is_receipt=True)
 
     def _accept_own(self, batch: list[Outgoing]) -> asyncio.Event:
@@ -359,9 +359,10 @@ class SourceWriter:
             if record is not None and record.partition_key is not None and outgoing.error is None:
                 outgoing.encoded = encoded = await self._with_partition(outgoing, record.partition_key)
 
+            topic, key, value, headers, partition, timestamp_ms = encoded
             try:
-                is_cleared = not plain_topics.is_needed or plain_topics.clears(encoded[0])
-                batch = append(*encoded) if is_cleared else None
+                is_cleared = not plain_topics.is_needed or plain_topics.clears(topic)
+                batch = append(topic, value, key, headers, partition, timestamp_ms) if is_cleared else None
             except (TypeError, ValueError):  # `_append` reports the error
                 batch = None
             if batch is None:
@@ -375,20 +376,20 @@ class SourceWriter:
                 await self._producer.flush()
                 await self._handle_refused()
             if outgoing.error is None and not outgoing.is_receipt:
-                self.progress.topics.add(encoded[0])
+                self.progress.topics.add(topic)
         await self._handle_refused()
 
     async def _with_partition(self, outgoing: Outgoing, partition_key: bytes) -> Encoded:
         """Return the record with a partition, unless it already has one, or has a key."""
         assert outgoing.encoded is not None, "the record must not have been written yet"
-        topic, value, key, headers, partition, timestamp_ms = outgoing.encoded
+        topic, key, value, headers, partition, timestamp_ms = outgoing.encoded
         if key is None and partition is None:
             if topic not in self._known_topics:
                 with suppress(ApiError, DataError):  # `_append` reports the error
                     await self._find(topic, is_from_sender=outgoing.is_topic_from_sender)
             if count := self._known_topics.get(topic, (None, 0))[1]:
                 partition = partition_for_key(partition_key, count)
-        return topic, value, key, headers, partition, timestamp_ms
+        return topic, key, value, headers, partition, timestamp_ms
 
     async def _recover(self, outgoing: Outgoing, record: SourceRecord, error: StageError) -> Encoded | None:
         """Retry encoding. Return the record, its dead letter, or None to drop it. Raises ConnectError."""
@@ -415,7 +416,7 @@ class SourceWriter:
     async def _append(self, outgoing: Outgoing) -> None:
         """Add a record to the producer's buffer, waiting for its topic and for free memory if needed."""
         assert outgoing.encoded is not None, "the record must not have been written yet"
-        topic, value, key, headers, partition, timestamp_ms = outgoing.encoded
+        topic, key, value, headers, partition, timestamp_ms = outgoing.encoded
         try:
             check_record(topic, headers, partition, timestamp_ms)
         except (TypeError, ValueError):
