@@ -73,7 +73,8 @@ class Json(Generic[T]):
 
         check_class(data, read)
         # Walking the data is slow, so first use the two cheaper signs of a subclass with extra fields.
-        if any(map(type.__subclasses__, self._classes)) and self.serialize_unchecked(read) != encoded:
+        has_subclass = self._classes and any(map(type.__subclasses__, self._classes))
+        if has_subclass and self.serialize_unchecked(read) != encoded:
             reject_undeclared_fields(data, read)
         if is_exact:
             check_round_trip(data, read, tolerates)
