@@ -89,7 +89,7 @@ def test_a_table_that_keeps_growing_does_not_starve_its_stream() -> None:
         await asyncio.sleep(2)
         assert len(joined) == 400
 
-    simulate(check)
+    simulate(check, seed=2)
 
 
 @pytest.mark.integration
