@@ -67,10 +67,13 @@ def _continue_after_the_stop(site: Site, worker: WorkerProcess) -> None:
     worker.expect(
         lambda: "may have missed" in json.dumps(worker.request("GET", "/connectors/beds/status")[1])
     )
+    # A failed task restarts by itself, and would rejoin the group during the reset.
+    worker.expect(lambda: worker.request("PUT", "/connectors/beds/stop")[0], equals=204)
+    worker.expect(lambda: worker.request("GET", "/connectors/beds/status")[1]["tasks"], equals=[])
     with site.admin() as admin:
         wait_until(lambda: not admin.describe_group(_GROUP).members)
     site.ottla("groups", "reset-offsets", _GROUP, site.bootstrap, "--shift-by", 0, "--yes")
-    worker.request("POST", "/connectors/beds/tasks/0/restart")
+    worker.expect(lambda: worker.request("PUT", "/connectors/beds/resume")[0], equals=202)
 
 
 def _write_transaction(site: Site, bed: int) -> None:
