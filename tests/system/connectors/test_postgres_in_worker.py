@@ -36,9 +36,7 @@ EXAMPLE, *ADDITIONS = (
     for block in blocks(ROOT / "docs/connectors/cdc.md")
     if block.language == "properties"
 )
-(FULL_IDENTITY,) = (
-    block.text for block in blocks(ROOT / "docs/connectors/cdc.md") if block.language == "sql"
-)
+(FULL_IDENTITY,) = re.findall(r"`(ALTER TABLE beds .*?)`", (ROOT / "docs/connectors/cdc.md").read_text())
 
 
 @pytest.fixture(scope="module")
