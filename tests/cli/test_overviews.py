@@ -1,5 +1,6 @@
 """Tests for the tables that the overview commands print."""
 
+from dataclasses import replace
 from uuid import UUID
 
 import pytest
@@ -59,7 +60,7 @@ def test_sizes_are_formatted_with_three_digits_and_a_unit(size: int, text: str) 
 
 
 def test_a_healthy_cluster_shows_no_problems() -> None:
-    assert "No problems found." in render(screen(cluster()))
+    assert "No problems found." in render(screen(replace(cluster(), min_isr={"orders": 1})))
 
 
 def test_a_single_topic_is_counted_in_the_singular() -> None:

@@ -95,3 +95,13 @@ def test_a_transaction_with_a_hidden_id_is_not_reported_as_hanging(
         assert run(["status", node.bootstrap]) == 0
         assert run(["status", "topic", "visits", node.bootstrap]) == 0
         assert "It is hanging" not in capsys.readouterr().out
+
+
+def test_a_report_with_forbidden_checks_does_not_claim_that_there_are_no_problems(
+    node: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
+    allow_only(node, "Describe", "--topic=visits")
+    hide_cluster(node)
+    run(["groups", "delete", "ward", "--yes", node.bootstrap])
+    assert run(["status", node.bootstrap]) == 0
+    assert "The remaining checks passed." in capsys.readouterr().out

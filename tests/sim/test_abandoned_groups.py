@@ -117,9 +117,11 @@ def test_a_topic_that_a_running_group_stopped_reading_is_abandoned_after_a_week(
     in_a_cluster(check)
 
 
-@pytest.mark.parametrize("groups", [["billing"], ["billing", "reports"]])
-def test_status_shows_abandoned_groups_as_one_hint_with_the_command_that_deletes_one(
-    groups: list[str],
+@pytest.mark.parametrize(
+    ("groups", "argument"), [(["billing"], "billing"), (["billing", "x"], "--abandoned")]
+)
+def test_status_shows_abandoned_groups_as_one_hint_with_the_command_that_deletes_them(
+    groups: list[str], argument: str
 ) -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.produce(3)
@@ -131,6 +133,6 @@ def test_status_shows_abandoned_groups_as_one_hint_with_the_command_that_deletes
         (hint,) = await explain_cluster(cluster.client)
         assert (hint.cause, hint.severity) == ("abandoned", Severity.INFO)
         command = hint.suggestions[0].command
-        assert (*command[:3], command[-1]) == ("groups", "delete", "--bootstrap-server", "billing")
+        assert (*command[:3], command[4]) == ("groups", "delete", "--bootstrap-server", argument)
 
     in_a_cluster(check)

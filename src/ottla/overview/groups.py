@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping
 from math import inf
 from typing import Final, NamedTuple
 
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
@@ -16,7 +17,7 @@ from ottla.overview.brokers import FAILURES, Brokers, call_once, fetch_leader_of
 from ottla.overview.findings import NotFound, Suggestion
 from ottla.overview.group_coordinator import CoordinatedGroup, Member, Position, groups_of
 from ottla.overview.text import Text
-from ottla.protocol.errors import AuthorizationFailed, KafkaError
+from ottla.protocol.errors import ApiError, AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 OFFSETS_TOPIC: Final = "__consumer_offsets"
@@ -114,6 +115,8 @@ class GroupProgress(NamedTuple):
     waits: tuple[WaitReport, ...] = ()
     is_forbidden: bool = False
     """Whether `error` was caused by a missing permission."""
+    is_unanswered: bool = False
+    """Whether `error` is a timeout, or another transient failure of the coordinator."""
     is_abandoned: bool = False
     abandoned_topics: frozenset[str] = frozenset()
     """See `CoordinatedGroup` for this field and the previous one."""
@@ -164,7 +167,7 @@ async def fetch_groups(cluster: Cluster, name: str | None, *, missing_ok: bool =
     coordinated = [by_id[id_] for id_ in sorted(by_id)]
 
     view = await cluster.refresh({OFFSETS_TOPIC}.union(*map(_topics, coordinated)))
-    gap = _gap(view, failed)
+    gap = _gap(view, failed, unanswered=sum(_is_transient(group.error) for group in coordinated))
     if name is not None and not coordinated:
         if gap is not None or not missing_ok:
             raise _not_found(name, gap, cluster.address)
@@ -219,7 +222,11 @@ def _within_topics(view: ClusterView, group: CoordinatedGroup) -> CoordinatedGro
     return group._replace(members=members)
 
 
-def _gap(view: ClusterView, failed: frozenset[int]) -> Text | None:
+def _is_transient(error: KafkaError | None) -> bool:
+    return isinstance(error, CallTimedOut) or (isinstance(error, ApiError) and error.code.retriable)
+
+
+def _gap(view: ClusterView, failed: frozenset[int], *, unanswered: int) -> Text | None:
     if failed:
         return Text(
             "Broker {ids} can't list its groups right now.|Brokers {ids} can't list their groups right now.",
@@ -230,6 +237,12 @@ def _gap(view: ClusterView, failed: frozenset[int]) -> Text | None:
     shards = [TopicPartition(OFFSETS_TOPIC, number) for number in view.partitions_of(OFFSETS_TOPIC)]
     if any(view.leader(shard) not in view.nodes for shard in shards):
         return Text("Some groups have no coordinator: partitions of __consumer_offsets are offline.")
+    if unanswered:
+        return Text(
+            "The coordinator did not describe {n} group in time.|"
+            "The coordinators did not describe {n} groups in time.",
+            n=unanswered,
+        )
     return None
 
 
@@ -298,6 +311,7 @@ def _group(
         coordinator=group.coordinator,
         error=None if group.error is None else str(group.error),
         is_forbidden=isinstance(group.error, AuthorizationFailed),
+        is_unanswered=_is_transient(group.error),
         is_abandoned=group.is_abandoned,
         abandoned_topics=group.abandoned_topics,
     )

@@ -4,8 +4,9 @@ import re
 from typing import Final
 
 _REPARTITION: Final = "-repartition"
+_STREAMS: Final = re.compile(rf"(-changelog|{_REPARTITION}|-subscription-\w+-topic)$")
 _PROGRAM_STATE: Final = re.compile(
-    rf"^_|^mm2-|(-changelog|{_REPARTITION}|-subscription-\w+-topic|\.replay-state|\.internal)$"
+    rf"^_|^mm2-|{_STREAMS.pattern}|(\.replay-state|\.internal)$"
     r"|(^|[-._])connect[-._].*(config|offset|status)"
 )
 
@@ -13,6 +14,11 @@ _PROGRAM_STATE: Final = re.compile(
 def is_internal_state_topic(topic: str) -> bool:
     """Return whether the name looks like a state topic used by brokers, Streams, Connect or Ottla."""
     return _PROGRAM_STATE.search(topic) is not None
+
+
+def is_streams_topic(topic: str) -> bool:
+    """Return whether the name looks like that of a Streams application's internal topic."""
+    return _STREAMS.search(topic) is not None
 
 
 def is_repartition_topic(topic: str) -> bool:

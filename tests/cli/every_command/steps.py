@@ -94,6 +94,7 @@ CONSUMER_GROUPS = [
     Step("groups describe a $B [--json]", "notes"),
     Step("groups reset-offsets b $B --to start --yes [--json]", "notes"),
     Step("groups delete b $B --dry-run [--json]", "notes"),
+    Step("groups delete --abandoned $B --dry-run --json", "kept"),
     Step("groups a $B [--json]", "notes"),
     Step("status group a $B [--json]", "No records are waiting"),
     Step("groups-tool $S --list", r"a +Classic"),

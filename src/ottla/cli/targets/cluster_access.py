@@ -43,7 +43,12 @@ def parse_target(words: Sequence[str], options: dict[str, Any], *, is_service: b
 
 
 def cluster_options(
-    name: str = "", complete: Completer | None = None, *, is_change: bool = False, service_flag: str = ""
+    name: str = "",
+    complete: Completer | None = None,
+    *,
+    is_change: bool = False,
+    service_flag: str = "",
+    instead_flag: str = "",
 ) -> Decorator:
     """Add `[HOST:PORT]` and the `TargetCluster` options to a command, and report cluster errors.
 
@@ -54,8 +59,8 @@ def cluster_options(
             the address. Further optional arguments may follow it.
         is_change: Whether to print the cluster's address before running the command.
         service_flag: The option that turns the command into a long-running service.
+        instead_flag: The option that replaces the argument.
     """
-    is_required = name[:1].isalpha()
 
     def decorate(callback: Callback) -> Callback:
         @click.argument("words", nargs=-1, metavar=f"{name} [HOST:PORT]".strip(), shell_complete=complete)
@@ -63,6 +68,8 @@ def cluster_options(
         @config_option
         @wraps(callback)
         def with_target(words: Sequence[str], **options: Any) -> Any:
+            expected = "" if options.get(instead_flag) else name
+            is_required = expected[:1].isalpha()
             is_only_name = is_required and len(words) == 1  # a group id can look like an address
             is_service = bool(options.get(service_flag))
             target = parse_target(() if is_only_name else words, options, is_service=is_service)
@@ -70,7 +77,7 @@ def cluster_options(
             names = [word for word in words if word != target.bootstrap]
             if is_required and not names:
                 raise click.UsageError(f"Missing argument {name}.")
-            if len(names) > len(name.split()):
+            if len(names) > len(expected.split()):
                 raise click.UsageError(f"Unexpected argument {names[-1]!r}.")
 
             if is_change:

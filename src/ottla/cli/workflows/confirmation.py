@@ -31,10 +31,10 @@ class Confirmation(NamedTuple):
         *,
         effect: Screen,
         fields: dict[str, object],
-        done: str,
+        done: str | Callable[[], str],
         is_risky: bool = True,
     ) -> None:
-        """Show the `effect`, call `make` if the user agrees, and print `done`.
+        """Show the `effect`, call `make` if the user agrees, and print `done` or its result.
 
         With `--json`, `fields` is printed instead. If `is_risky` is false, the change is made without asking.
         """
@@ -52,5 +52,7 @@ class Confirmation(NamedTuple):
         if self.as_json:
             status = "planned" if self.dry_run else "done"
             print(json.dumps({"status": status, "cluster": self.target.bootstrap, **fields}, indent=2))
+        elif self.dry_run:
+            print(render(["Nothing was changed."]))
         else:
-            print(render(["Nothing was changed." if self.dry_run else done]))
+            print(render([done if isinstance(done, str) else done()]))

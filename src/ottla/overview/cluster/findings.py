@@ -123,7 +123,7 @@ def _backup(state: ClusterState) -> Iterator[Finding]:
     advice = Suggestion(Text("Check that the backup is running, and read its log."))
     if state.backup_error:
         problem = Text("The age of the backup is unknown. {error}", error=state.backup_error)
-        yield Finding(Severity.INFO, problem, advice)
+        yield Finding(Severity.UNKNOWN, problem, advice)
     if state.backup and state.backup.age_ms > state.backup.age_max_ms:
         age = format_duration(state.backup.age_ms)
         yield Finding(

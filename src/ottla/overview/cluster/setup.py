@@ -4,11 +4,12 @@ import asyncio
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.admin.permissions import cluster_permissions
 from ottla.config.quorum_addresses import QUORUM_BOOTSTRAP_SERVERS
-from ottla.overview.brokers import call_or_none
+from ottla.overview.brokers import FAILURES, call_once, call_or_none
 from ottla.overview.cluster.state import ClusterState, Setup
 from ottla.overview.explanations.explanation import command
 from ottla.overview.findings import Finding, Severity, Suggestion
@@ -30,14 +31,16 @@ async def fetch_setup(cluster: Cluster, state: ClusterState) -> Setup:
     topics = (await cluster.refresh(list(_FACTOR_SETTINGS))).topics
     missing = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     errors = {name: topics[name].error if name in topics else missing for name in _FACTOR_SETTINGS}
+    by_broker = await _settings_by_broker(cluster, state.responding)
     return Setup(
-        settings=await _settings_by_broker(cluster, state.responding),
+        settings={broker: settings or {} for broker, settings in by_broker.items()},
+        silent=[broker for broker, settings in by_broker.items() if settings is None],
         missing_topics=frozenset(name for name, error in errors.items() if error == missing),
         has_hidden_topics=errors[GROUP_METADATA_TOPIC] == ErrorCode.TOPIC_AUTHORIZATION_FAILED,
     )
 
 
-async def _settings_by_broker(cluster: Cluster, brokers: Sequence[int]) -> dict[int, dict[str, str]]:
+async def _settings_by_broker(cluster: Cluster, brokers: Sequence[int]) -> dict[int, dict[str, str] | None]:
     """Read each broker's settings, if the user has permission.
 
     The permission is checked first, because brokers log every denied request and the console polls every few
@@ -50,15 +53,27 @@ async def _settings_by_broker(cluster: Cluster, brokers: Sequence[int]) -> dict[
     return dict(zip(brokers, settings, strict=True))
 
 
-async def _settings(cluster: Cluster, broker: int) -> dict[str, str]:
+async def _settings(cluster: Cluster, broker: int) -> dict[str, str] | None:
+    """Return a broker's settings: an empty dict if it rejects the request, or None if it times out."""
     resource = ConfigResource(ConfigResourceType.BROKER, str(broker))
     call = describe_configs([resource], names=[_ROLES, *_FACTOR_SETTINGS.values(), QUORUM_BOOTSTRAP_SERVERS])
-    configs = await call_or_none(cluster, call) or {}
+    try:
+        configs = await call_once(cluster, call)
+    except CallTimedOut:
+        return None
+    except FAILURES:
+        return {}
     return {entry.name: entry.value for entry in configs.get(resource, ()) if entry.value}
 
 
 def setup_findings(state: ClusterState) -> Iterator[Finding]:
     """Yield findings if the cluster has fewer brokers or voters than it was configured for."""
+    for broker in state.setup.silent:
+        problem = Text("Broker {id} did not report its settings in time.", id=broker)
+        yield Finding(
+            Severity.UNKNOWN, problem, Suggestion(Text("If this persists, check its load and its log."))
+        )
+
     yield from _coordinator_topics(state)
     if state.has_active_controller and len(state.controllers) == 1 and _expects_more_voters(state):
         yield Finding(

@@ -62,6 +62,8 @@ class Setup:
     """The coordinator topics that haven't been created yet."""
     has_hidden_topics: bool = False
     """Whether ACLs hide `__consumer_offsets`, and perhaps other topics, from the user."""
+    silent: Sequence[int] = ()
+    """The brokers that did not report their settings in time."""
 
 
 class Durability(NamedTuple):

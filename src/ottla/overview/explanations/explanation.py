@@ -19,6 +19,8 @@ class Explanation(NamedTuple):
     evidence: tuple[Text, ...]
     suggestions: tuple[Suggestion, ...]
     is_about_groups: bool = False
+    counts_for_cluster: bool = False
+    """Whether `severity` also applies to the cluster's status. Most problems only concern one application."""
 
 
 def sort_by_severity(explanations: Iterable[Explanation]) -> list[Explanation]:

@@ -58,7 +58,13 @@ def explain_unknown_lag(facts: GroupFacts) -> Explanation:
         "The cause is unknown: it has no offsets, you don't have Describe permission on its topics, or "
         "their leaders are unreachable from here."
     )
-    explanation = group_explanation(facts, "lag-unknown", None, answer, [], suggest_watching_lag(facts))
+    # Coordinators omit the offsets in hidden topics, so an offset without an end means that a leader failed.
+    positions = facts.group.partitions.values()
+    is_unchecked = any(position.committed is not None and position.end is None for position in positions)
+    severity = Severity.UNKNOWN if is_unchecked else None
+
+    explanation = group_explanation(facts, "lag-unknown", severity, answer, [], suggest_watching_lag(facts))
+    explanation = explanation._replace(counts_for_cluster=True)
     if facts.group.error is None:
         return explanation
     return explanation._replace(

@@ -17,7 +17,13 @@ from ottla.overview.explanations.rebalances import RECENT_MS, explain_rebalances
 from ottla.overview.explanations.replica_facts import add_configs, fetch_replica_facts, unhealthy_among
 from ottla.overview.explanations.replicas import describe_replicas, explain_replicas, is_under_min_isr
 from ottla.overview.explanations.summaries import explain_gap, merge_by_cause
-from ottla.overview.explanations.transactions import Blocker, explain_blocker, fetch_blockers
+from ottla.overview.explanations.transactions import (
+    Blocker,
+    explain_blocker,
+    explain_unchecked,
+    fetch_blocked,
+    fetch_blockers,
+)
 from ottla.overview.findings import NotFound, Severity, Suggestion
 from ottla.overview.groups import OFFSETS_TOPIC, GroupProgress, GroupsState, fetch_groups, with_lag_times
 from ottla.overview.readers import Readers
@@ -74,10 +80,10 @@ async def explain_cluster(cluster: Cluster) -> list[Explanation]:
     """Explain every problem with partitions, transactions and groups. Raises ApiError or CallTimedOut."""
     watched = await watch_groups(cluster, None)
     view = await cluster.refresh(None)
-    explanations, blockers = await _explain_partitions(
+    replicas, transactions, blockers = await _explain_partitions(
         cluster, watched.state.brokers, _partitions(view, view.topics)
     )
-    explanations += await _explain_groups(cluster, watched, blockers)
+    explanations = replicas + transactions + await _explain_groups(cluster, watched, blockers)
     return sort_by_severity(explanation for explanation in explanations if explanation.severity is not None)
 
 
@@ -88,10 +94,9 @@ async def explain_topic(cluster: Cluster, topic: str, watched: Watched | None = 
     """
     brokers = await probe_brokers(cluster) if watched is None else watched.state.brokers
     names = _require_partitions(await cluster.refresh([topic, _TRANSACTIONS_TOPIC]), topic, cluster.address)
-    explanations, blockers = await _explain_partitions(cluster, brokers, names)
-    if len(explanations) == len(blockers):
-        explanations.append(_healthy(cluster.view, names, cluster.address))
-    if not blockers and any(cluster.view.leader(name) in brokers.responding for name in names):
+    replicas, transactions, blockers = await _explain_partitions(cluster, brokers, names)
+    explanations = (replicas or [_healthy(cluster.view, names, cluster.address)]) + transactions
+    if not transactions and any(cluster.view.leader(name) in brokers.responding for name in names):
         explanations.append(_not_blocked(topic, cluster.address))
 
     watched = watched or await watch_groups(cluster, None, topic)
@@ -134,7 +139,8 @@ async def explain_watched_group(cluster: Cluster, watched: Watched) -> list[Expl
     lagging = [name for name, progress in group.partitions.items() if progress.lag]
     if lagging:
         await cluster.refresh([_TRANSACTIONS_TOPIC])
-    blockers = await fetch_blockers(cluster, watched.state.brokers, lagging)
+    blocked, _ = await fetch_blocked(cluster, watched.state.brokers, lagging)
+    blockers = await fetch_blockers(cluster, watched.state.brokers, blocked)
     return sort_by_severity(await _explain_groups(cluster, watched, blockers))
 
 
@@ -163,11 +169,16 @@ async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | No
 
 async def _explain_partitions(
     cluster: Cluster, brokers: Brokers, names: Collection[TopicPartition]
-) -> tuple[list[Explanation], list[Blocker]]:
+) -> tuple[list[Explanation], list[Explanation], list[Blocker]]:
+    """Return the explanations about replicas, those about transactions, and the blocking transactions."""
     facts = await fetch_replica_facts(cluster, brokers, names)
-    blockers = await fetch_blockers(cluster, brokers, names)
-    blocked = [explain_blocker(blocker, wall_ms(), cluster.address) for blocker in blockers]
-    return [*explain_replicas(facts, cluster.address), *blocked], blockers
+    blocked, unchecked = await fetch_blocked(cluster, brokers, names)
+    blockers = await fetch_blockers(cluster, brokers, blocked)
+
+    transactions = [explain_blocker(blocker, wall_ms(), cluster.address) for blocker in blockers]
+    if unchecked:
+        transactions.append(explain_unchecked(unchecked, cluster.address))
+    return list(explain_replicas(facts, cluster.address)), transactions, blockers
 
 
 async def _explain_groups(
@@ -191,6 +202,8 @@ async def _explain_groups(
 
     by_group: dict[str, list[Explanation]] = {}
     for group in groups:
+        if group.is_unanswered and not state.is_one:
+            continue  # `state.gap` covers all of these groups
         id_ = group.listing.id
         facts = GroupFacts(
             group,

@@ -11,6 +11,7 @@ from ottla.overview.text import Text
 _SHOWN_GROUPS: Final = 5
 _COMMON: Final = {
     "abandoned": Text("They have had no members for more than a week."),
+    "lag-unknown": Text("The cause is unknown, because leaders did not report their offsets."),
     "no-members": Text("They have no members."),
     "partition-offline": Text("Partitions that they read have no responding leader."),
     "commits-refused": Text(
@@ -26,7 +27,7 @@ def merge_by_cause(by_group: Mapping[str, Iterable[Explanation]], bootstrap: str
     shared: dict[str, dict[str, Explanation]] = {}
     for group, explanations in by_group.items():
         for explanation in explanations:
-            if explanation.cause in _COMMON:
+            if explanation.cause in _COMMON and explanation.severity is not None:
                 shared.setdefault(explanation.cause, {})[group] = explanation
             else:
                 results.append(explanation)
@@ -40,6 +41,7 @@ def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
     groups = list(alike)
     worst = sort_by_severity(alike.values())[0]
     explain = Suggestion(Text("To explain one of them:"), status_command(bootstrap, "group", groups[0]))
+    delete = Suggestion(Text("To preview their deletion:"), _preview_deletion(bootstrap))
     return Explanation(
         worst.cause,
         worst.severity,
@@ -49,7 +51,8 @@ def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
             Text("{group}: {answer}", group=group, answer=alike[group].answer)
             for group in groups[:_SHOWN_GROUPS]
         ),
-        (*worst.suggestions, explain) if worst.cause == "abandoned" else (explain,),
+        (delete, explain) if worst.cause == "abandoned" else (explain,),
+        counts_for_cluster=worst.counts_for_cluster,
     )
 
 
@@ -61,5 +64,16 @@ def explain_gap(gap: Text, bootstrap: str) -> Explanation:
         Text("Are all groups included?"),
         Text("No. Groups whose coordinator is not responding are missing from these results."),
         (gap,),
-        (Suggestion(Text("To see what is wrong:"), command("status", bootstrap)),),
+        (
+            Suggestion(Text("To see what is wrong:"), command("status", bootstrap)),
+            Suggestion(
+                Text("Thousands of abandoned groups can make this check time out. To list them:"),
+                _preview_deletion(bootstrap),
+            ),
+        ),
+        counts_for_cluster=True,
     )
+
+
+def _preview_deletion(bootstrap: str) -> tuple[str, ...]:
+    return "groups", *command("delete", bootstrap, "--abandoned", "--dry-run")

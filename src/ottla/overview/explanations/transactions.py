@@ -57,10 +57,10 @@ class Blocker(NamedTuple):
         return None if self.producer is None else max(0, now_ms - self.producer.last_timestamp)
 
 
-async def fetch_blockers(
+async def fetch_blocked(
     cluster: Cluster, brokers: Brokers, partitions: Collection[TopicPartition]
-) -> list[Blocker]:
-    """Find the open transactions that block `read_committed` consumers of these partitions."""
+) -> tuple[list[Blocked], list[TopicPartition]]:
+    """Return the blocked partitions, and those whose leader is responding but did not report its offsets."""
     # Look up the end offsets first, so that records appended between the two lookups don't look like an open
     # transaction.
     ends = await fetch_leader_offsets(cluster, brokers, partitions, LATEST)
@@ -68,6 +68,29 @@ async def fetch_blockers(
     blocked = [
         Blocked(name, offset, ends[name]) for name, offset in sorted(stable.items()) if offset < ends[name]
     ]
+    led = (name for name in partitions if cluster.view.leader(name) in brokers.responding)
+    return blocked, sorted(name for name in led if name not in stable)
+
+
+def explain_unchecked(names: Sequence[TopicPartition], bootstrap: str) -> Explanation:
+    """Explain that these partitions may have an open transaction."""
+    return Explanation(
+        "transactions-unchecked",
+        Severity.UNKNOWN,
+        Text("Are read_committed consumers of {name} stuck?", name=join_truncated(names)),
+        Text("That is unknown, because a leader did not respond in time."),
+        (
+            Text(
+                "No leader reported the last stable offset of {partitions}.", partitions=join_truncated(names)
+            ),
+        ),
+        (Suggestion(Text("To see the transactions of all topics:"), command("transactions", bootstrap)),),
+        counts_for_cluster=True,
+    )
+
+
+async def fetch_blockers(cluster: Cluster, brokers: Brokers, blocked: Sequence[Blocked]) -> list[Blocker]:
+    """Find the open transactions that block `read_committed` consumers of these partitions."""
     if not blocked:
         return []
 

@@ -1,6 +1,8 @@
 """The subcommands of `ottla groups` that change a group."""
 
+from collections.abc import Mapping
 from functools import partial
+from typing import Final
 
 import click
 
@@ -13,6 +15,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import delete_group
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview import offset_resets
+from ottla.overview.abandoned_groups import delete_abandoned_groups, find_abandoned_groups
 from ottla.overview.groups import fetch_groups
 from ottla.overview.offset_resets import Plan, ResetTarget
 from ottla.overview.phrases import join_truncated
@@ -20,6 +23,7 @@ from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.records.scanning.times import parse_time
 from ottla.overview.topics import fetch_topics
 
+_NAMED_GROUPS_MAX: Final = 20
 group_options = cluster_options("GROUP", complete_groups, is_change=True)
 
 
@@ -75,10 +79,19 @@ def reset_offsets(
 
 
 @click.command()
-@group_options
+@cluster_options("GROUP", complete_groups, is_change=True, instead_flag="abandoned")
+@click.option(
+    "--abandoned", is_flag=True, help="Instead of GROUP, delete all groups that have been unused for a week."
+)
 @change_options
-def delete(target: TargetCluster, name: str, **options: bool) -> None:
-    """Delete a stopped group and its offsets."""
+def delete(target: TargetCluster, name: str = "", *, abandoned: bool, **options: bool) -> int:
+    """Delete a stopped group and its offsets.
+
+    --abandoned keeps the groups of connectors and Streams applications. The exit code is 3 if it can't delete
+    a group that it listed.
+    """
+    if abandoned:
+        return run_connected(target, partial(delete_abandoned, Confirmation(target, **options)))
 
     async def work(cluster: Cluster) -> None:
         [group] = (await fetch_groups(cluster, name)).groups
@@ -96,6 +109,45 @@ def delete(target: TargetCluster, name: str, **options: bool) -> None:
         )
 
     run_connected(target, work)
+    return 0
+
+
+async def delete_abandoned(confirmation: Confirmation, cluster: Cluster) -> int:
+    found = await find_abandoned_groups(cluster)
+    names = sorted(found.deletable)
+    failures: dict[str, str] = {}
+
+    async def make() -> None:
+        failures.update(await delete_abandoned_groups(cluster, names))
+
+    effect: Screen = [f"Groups that have had no members and no commits for a week: {len(names)}."]
+    if names:
+        effect += [
+            f"This deletes them and their offsets: {join_truncated(names, most=_NAMED_GROUPS_MAX)}.",
+            "If one of them is used again, it starts according to auto.offset.reset. --json lists all names.",
+        ]
+    if found.kept:
+        effect.append(
+            "Not included, because they may belong to a connector or a Streams application: "
+            f"{join_truncated(found.kept, most=_NAMED_GROUPS_MAX)}."
+        )
+
+    await confirmation.carry_out(
+        make,
+        effect=effect,
+        fields={"groups": names, "kept": found.kept, "failed": failures},
+        done=lambda: _deleted_text(len(names), failures),
+        is_risky=bool(names),
+    )
+    return EXIT_PROBLEMS if failures else 0
+
+
+def _deleted_text(count: int, failures: Mapping[str, str]) -> str:
+    text = f"Groups deleted: {count - len(failures)}."
+    if failures:
+        name, reason = next(iter(failures.items()))
+        text += f" Not deleted: {join_truncated(failures)}. {name}: {reason}"
+    return text
 
 
 def _position(to: str | None, offset: int | None, shift: int | None) -> ResetTarget:

@@ -55,7 +55,8 @@ def screen(state: ClusterState, *, has_other_problems: bool = False, config: str
     problems = findings(state)
     lines += finding_lines(problems)
     if not problems and not has_other_problems:
-        lines.append(styled("No problems found.", "green"))
+        is_complete = not unchecked(state)
+        lines.append(styled("No problems found.", "green") if is_complete else "The remaining checks passed.")
     return lines
 
 

@@ -8,7 +8,6 @@ from ottla.cli.commands.status import connection
 from ottla.cli.commands.status.report import Report
 from ottla.cli.commands.topics import show as topics
 from ottla.cli.terminal.output import EXIT_UNKNOWN
-from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.diagnostics.diagnosis import StepResult, check_group, check_topic
 from ottla.ottla_command import with_runnable_commands
@@ -36,20 +35,24 @@ async def cluster_reports(cluster: Cluster, config: str | None = None) -> AsyncI
         state = await nodes.fetch(cluster, copies, letters)
         explanations: list[Explanation] = []
         failure = None
-        has_timed_out = False
+        is_unchecked = False
         try:
             explanations = await explain_cluster(cluster)
         except FAILURES as error:
             failure = f"Groups and transactions could not be checked: {error}"
-            has_timed_out = isinstance(error, CallTimedOut)
+            is_unchecked = not isinstance(error, AuthorizationFailed)
 
         lines = nodes.screen(state, has_other_problems=bool(explanations or failure), config=config)
-        hanging = (explanation for explanation in explanations if explanation.cause == "transaction-hanging")
+        counted = [
+            explanation
+            for explanation in explanations
+            if explanation.counts_for_cluster or explanation.cause == "transaction-hanging"
+        ]
         yield Report(
             lines=[*lines, failure] if failure else lines,
             fields=nodes.as_json(state) | {"explanationsError": failure},
             explanations=explanations,
-            exit_code=_exit_code(hanging) or nodes.exit_code(state) or (EXIT_UNKNOWN if has_timed_out else 0),
+            exit_code=max(_exit_code(counted), nodes.exit_code(state), EXIT_UNKNOWN if is_unchecked else 0),
             repeats=list(filter(blames_only_fenced_brokers, explanations)) if state.fenced else (),
         )
 
