@@ -288,6 +288,16 @@ groups:
             read_committed can't read past it, and compaction stops there too. If a broker is down, start it first.
             Otherwise, `ottla status` prints the command to abort the transaction.
 
+      - alert: OttlaShareJobsDeleted
+        expr: increase(ottla_share_deleted_records_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "On {{ $labels.instance }}, records were deleted before a share group finished them."
+          description: >-
+            The group has skipped these jobs, and its workers received no error. The broker's log names the group and
+            the offsets: search it for "may have missed records". Send the jobs again, and raise the topic's
+            retention or add workers.
+
       # The next two rules require metrics from the console or from a lag exporter.
       - alert: OttlaGroupBehind
         expr: max by (job, group) (kafka_consumergroup_group_lag_seconds) > 300

@@ -1,5 +1,6 @@
 """Brokers move a share group past deleted records, so the commands and the node's log report the loss."""
 
+import shlex
 from collections.abc import Iterator
 
 import pytest
@@ -140,3 +141,31 @@ def test_skipping_deleted_jobs_does_not_repeat_the_finished_jobs_of_other_partit
     assert not deletions(kafka, topic, capsys)
     kafka.produce(topic, b"new", partition=1)
     assert finish(kafka, topic, 1) == [b"new"]
+
+
+def test_deleted_jobs_fail_the_cluster_status_until_the_suggested_command_is_run(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    with broker() as kafka, Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        topic = kafka.topic()
+        kafka.produce(topic, b"done")
+        finish(kafka, topic, 1)
+        kafka.produce(topic, b"waiting", b"waiting")
+        assert run(["status", kafka.bootstrap]) == 0
+
+        admin.delete_records({TopicPartition(topic, 0): 3})
+        assert run(["status", kafka.bootstrap]) == 3
+
+        [deletion] = deletions(kafka, topic, capsys)
+        _, *words = shlex.split(deletion["nextSteps"][0]["command"])
+        assert run([*words, "--yes"]) == 0
+        assert run(["status", kafka.bootstrap]) == 0
+
+
+def test_a_consumer_group_that_missed_records_does_not_fail_the_cluster_status() -> None:
+    with broker() as kafka, Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        topic = kafka.topic()
+        kafka.produce(topic, b"0", b"1")
+        admin.alter_group_offsets("ward", {TopicPartition(topic, 0): 0})
+        admin.delete_records({TopicPartition(topic, 0): 2})
+        assert run(["status", kafka.bootstrap]) == 0

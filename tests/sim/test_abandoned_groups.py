@@ -136,3 +136,31 @@ def test_status_shows_abandoned_groups_as_one_hint_with_the_command_that_deletes
         assert (*command[:3], command[4]) == ("groups", "delete", "--bootstrap-server", argument)
 
     in_a_cluster(check)
+
+
+def test_deleted_jobs_are_a_problem_until_their_group_is_abandoned() -> None:
+    async def problems(cluster: SmallCluster) -> tuple[list[str], list[str]]:
+        """Return the problems that `status` and the console report."""
+        explained = await explain_cluster(cluster.client)
+        (group,) = (await fetch_groups(cluster.client, "billing")).groups
+        snapshot = Snapshot(0, await fetch_cluster(cluster.client), (), {}, {"billing": group})
+        causes = [explanation.cause for explanation in explained if explanation.counts_for_cluster]
+        return causes, [finding.what for finding in snapshot.findings]
+
+    async def check(cluster: SmallCluster) -> None:
+        await cluster.produce(1)
+        async with member(cluster, "share") as consumer:
+            assert await consumer.poll(timeout_ms=30_000)
+            await consumer.commit()
+        await cluster.produce(2)
+        assert await problems(cluster) == ([], [])
+
+        async with Admin(**cluster.members.settings("operator")) as admin:
+            await admin.delete_records({ORDERS: 3})
+        in_console = "Jobs were deleted before the share group billing finished them."
+        assert await problems(cluster) == (["records-deleted"], [in_console])
+
+        await pass_days(cluster, 8)
+        assert await problems(cluster) == ([], [])
+
+    in_a_cluster(check, _SETTINGS)

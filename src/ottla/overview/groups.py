@@ -126,6 +126,12 @@ class GroupProgress(NamedTuple):
         return any(report.record.stalls_partition for report in self.waits)
 
     @property
+    def has_lost_jobs(self) -> bool:
+        """Whether this is a share group that is still in use, and whose unfinished records were deleted."""
+        is_worker = self.listing.type is GroupType.SHARE and not self.is_abandoned
+        return is_worker and any(progress.deleted for progress in self.partitions.values())
+
+    @property
     def lag(self) -> int | None:
         known = [progress.lag for progress in self.partitions.values() if progress.lag is not None]
         return sum(known) if known else None

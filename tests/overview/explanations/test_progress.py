@@ -58,12 +58,14 @@ def test_one_deleted_offset_is_not_a_risk_because_it_may_be_a_marker() -> None:
     assert answer({0: PartitionProgress(1, 3, 0, READER, 0, start=3)}).severity is Severity.WARNING
 
 
-def test_a_share_group_does_not_need_a_reset_after_records_are_deleted() -> None:
+def test_a_share_group_with_deleted_records_is_offered_a_reset_that_moves_nothing_else() -> None:
     listing = GroupListing("x-ray", "share", GroupType.SHARE, GroupState.EMPTY)
     group = GroupProgress(listing, (), {ORDERS: PartitionProgress(1, 6, 1, (), start=5)})
     (found,) = explain_progress(GroupFacts(group, 0, "a:9092", None, frozenset(), (), {}, None))
     assert found.answer.endswith("It continues with the oldest record.")
-    assert all("reset-offsets" not in " ".join(each.command) for each in found.suggestions)
+    assert [each.command[:5] for each in found.suggestions] == [
+        ("groups", "reset-offsets", "x-ray", "--shift-by", "0")
+    ]
 
 
 def test_the_advice_for_an_empty_sink_group_points_to_its_connector() -> None:

@@ -68,6 +68,10 @@ class Snapshot:
             problems.append(
                 Finding(Severity.WARNING, Text("The group {name} is not advancing.", name=name), why)
             )
+        for name in (name for name, group in self.groups.items() if group.has_lost_jobs):
+            why = Suggestion(Text("To find out why:"), status_command(bootstrap, "group", name))
+            problem = Text("Jobs were deleted before the share group {name} finished them.", name=name)
+            problems.append(Finding(Severity.WARNING, problem, why))
         if self.groups_gap:
             problems.append(Finding(Severity.UNKNOWN, self.groups_gap))
         return problems

@@ -9,7 +9,6 @@ from ottla.overview.explanations.group_facts import (
     describe_positions,
     group_explanation,
     suggest_topic_status,
-    suggest_watching_lag,
 )
 from ottla.overview.explanations.rebalances import group_tool
 from ottla.overview.explanations.transactions import explain_blocker
@@ -42,7 +41,8 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
     evidence = [*describe_positions(facts, names), start]
 
     if group.listing.type is GroupType.SHARE:
-        # This is a warning even without members, because no error will tell them when they start.
+        # This is a warning even without members, because no error will tell them when they start. For
+        # the same reason, it fails the cluster's status: the application itself looks healthy.
         answer = Text(
             "It may have missed a job: at least {n} offset in {partitions} was deleted before the group "
             "finished it. It continues with the oldest record.|"
@@ -51,9 +51,15 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
             n=sum(position.deleted for position in positions),
             partitions=join_truncated(names),
         )
-        return group_explanation(
-            facts, "records-deleted", Severity.WARNING, answer, evidence, suggest_watching_lag(facts)
+        accept = Suggestion(
+            Text(
+                "Send the lost jobs again, and raise the topic's retention. This warning ends when the group "
+                "finishes its next job in the partition, or when you stop the members and run:"
+            ),
+            reset_command(group.listing.id, facts.bootstrap),
         )
+        explanation = group_explanation(facts, "records-deleted", Severity.WARNING, answer, evidence, accept)
+        return explanation._replace(counts_for_cluster=True)
 
     severity = Severity.WARNING if group.members else Severity.INFO
     answer = Text(

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from ottla.client import TopicPartition
 from ottla.client.blocking import Admin, Producer
 from ottla.net.channel import Channel
 from ottla.protocol.records.batch_builder import build_batch
@@ -20,6 +21,7 @@ from ottla.protocol.wire.messages.produce_request import (
     TopicProduceData,
 )
 from ottla.testing import Kafka
+from tests.cli.test_deleted_jobs import finish
 from tests.support.paths import ROOT
 from tests.support.scraping import Scrape
 from tests.support.waiting import wait_until
@@ -163,3 +165,17 @@ def test_the_reference_lists_exactly_the_metrics_that_a_node_serves(address: str
     rows = re.findall(r"^\| `(\w+)` \| (.*?) \|", reference, re.MULTILINE)
     listed = {prefix + name for prefix, names in rows for name in re.findall(r"`(\w+)`", names)}
     assert listed == served
+
+
+@pytest.mark.integration
+def test_only_jobs_that_were_deleted_unfinished_are_counted(kafka: Kafka, address: str) -> None:
+    topic = kafka.topic()
+    kafka.produce(topic, b"done", b"done")
+    finish(kafka, topic, 2)
+    kafka.produce(topic, b"lost", b"lost", b"lost", b"kept")
+    assert Scrape(address)("ottla_share_deleted_records_total") == 0
+
+    with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        admin.delete_records({TopicPartition(topic, 0): 5})
+    assert finish(kafka, topic, 1) == [b"kept"]
+    assert Scrape(address)("ottla_share_deleted_records_total") == 3

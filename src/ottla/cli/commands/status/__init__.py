@@ -20,8 +20,9 @@ def command() -> None:
     This command is read-only. It checks the connection first, then watches lagging groups for up to six
     seconds. If a name begins with a dash, put it last, after --.
 
-    The exit code is 3 if clients are being rejected or are at risk, 1 if that can't be determined, and 0
-    otherwise. A stalled group only counts as a failure for `status group`.
+    The exit code is 3 if clients are being rejected or are at risk, or if a share group's jobs were deleted.
+    It is 1 if that can't be determined, and 0 otherwise. A stalled group only counts as a failure for
+    `status group`.
     """
 
 

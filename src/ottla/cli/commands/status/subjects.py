@@ -27,7 +27,8 @@ from ottla.protocol.errors import AuthorizationFailed
 async def cluster_reports(cluster: Cluster, config: str | None = None) -> AsyncIterator[Report]:
     """Yield reports on the cluster. `config` is the path of the user's client properties.
 
-    Application problems don't affect the exit code, because rolling restarts wait for it to be 0.
+    Application problems don't affect the exit code, because rolling restarts wait for it to be 0. The
+    exception is a share group whose jobs were deleted, since its workers can't report that themselves.
     """
     copies = RemoteCopies()
     letters = DeadLetterTopics(cluster)

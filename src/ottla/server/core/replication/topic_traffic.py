@@ -7,6 +7,7 @@ class TopicTraffic:
     __slots__ = (
         "bytes_in",
         "bytes_out",
+        "deleted_jobs",
         "failed_fetches",
         "failed_produces",
         "fetches",
@@ -19,6 +20,8 @@ class TopicTraffic:
         self.fetches = self.failed_fetches = 0
         self.bytes_out = 0
         """Record bytes sent to consumers. Replication traffic isn't included."""
+        self.deleted_jobs = 0
+        """Offsets that share groups have skipped, because they were deleted before they were finished."""
 
     def plus(self, other: "TopicTraffic") -> "TopicTraffic":
         """Return a new object that holds the sums of the counters in `self` and `other`."""

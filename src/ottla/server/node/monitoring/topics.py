@@ -29,10 +29,16 @@ async def families(partitions: Partitions, slices: Slices) -> list[Family]:
     total = partitions.traffic_of_removed
     async for batch in slices.batches(by_topic.values()):
         total = reduce(TopicTraffic.plus, batch, total)
-    return [
+    deleted_jobs = counter(
+        "ottla_share_deleted_records_total",
+        "Records that were deleted before a share group finished them.",
+        total.deleted_jobs,
+    )
+    traffic = [
         counter(f"kafka_server_brokertopicmetrics_{name}_total", text, _samples(field, total, by_topic))
         for name, field, text in _METRICS
     ]
+    return [*traffic, deleted_jobs]
 
 
 def _samples(

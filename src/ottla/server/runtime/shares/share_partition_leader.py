@@ -177,12 +177,13 @@ class SharePartitionLeader:
         return None
 
     def _skip_deleted(self, state: SharePartition, log_start_offset: int) -> None:
-        """Move the group past deleted records, and log the loss, which the protocol can't report to members.
+        """Move the group past deleted records. Log and count the loss, which members can't be told about.
 
         The new start offset is only stored with the next acknowledgement, so `status` sees the loss too.
         """
         first = state.start_offset
         if unfinished := state.advance_to(log_start_offset):
+            self.partition.traffic.deleted_jobs += unfinished
             _log.warning(
                 "Share group %s may have missed records: offsets %d to %d of %s were deleted before it "
                 "finished %d of them.",
