@@ -13,7 +13,7 @@ from ottla.client import Consumer, Producer, Topic
 from ottla.connect import Sink, SinkRecord, Source, SourceRecord
 from ottla.connect.config.plugins import Plugins
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.source_offsets import Position, SourceOffset
 from ottla.connect.core.task_spec import TaskId, TaskSpec
 from ottla.connect.tasks.runner import create_runner
 from ottla.sim.cluster.members import Members
@@ -114,12 +114,19 @@ class _MemoryOffsets:
 
     def __init__(self) -> None:
         self._offsets: list[SourceOffset] = []
+        self._marks: dict[str, Position] = {}
 
     async def load(self) -> list[SourceOffset]:
         return self._offsets
 
     async def store(self, offsets: Sequence[SourceOffset]) -> None:
         self._offsets = list(offsets)
+
+    async def load_mark(self, topic: str) -> Position | None:
+        return self._marks.get(topic)
+
+    async def store_mark(self, topic: str, mark: Position) -> None:
+        self._marks[topic] = mark
 
 
 async def _run_task(cluster: Members, connector: type[Sink | Source], **settings: str) -> None:

@@ -29,8 +29,8 @@ BUGS = {
         "arrived as 12",
     ),
     "a payload is taken for JSON": (
-        "connect.tasks.type_writer:is_bytes",
-        lambda _: False,
+        "connect.tasks.type_writer:BYTES_CLASSES",
+        (),
         "MQTT number > default > no transformation > value in MQTT",
         "arrived as b'1E",
     ),
@@ -41,7 +41,7 @@ BUGS = {
         "arrived as 12",
     ),
     "an upgraded source changes its keys": (
-        "connect.tasks.source.plain_topics:PlainTopics._changed_part",
+        "connect.tasks.source.plain_topics:PlainTopics.check",
         lambda *_: None,
         "upgrade",
         "one patient has the keys",

@@ -22,7 +22,8 @@ from ottla.connect.values.schema_cache import SchemaCache
 
 _TEXT: Final = Schema(Type.STRING, optional=True)
 _BYTES: Final = Schema(Type.BYTES, optional=True)
-_BYTES_CLASSES: Final = (bytes, bytearray, memoryview)
+BYTES_CLASSES: Final = (bytes, bytearray, memoryview)
+"""The classes of the values that are written unchanged."""
 _TEXT_CLASSES: Final = (Enum, UUID, PurePath)
 _JSON_KEY_STARTS: Final = (b"{", b"[", b'"')
 _has_control_bytes: Final = re.compile(rb"[\x00-\x08]").search
@@ -56,7 +57,7 @@ class PlainConverter(Converter):
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
         if value is None and schema is None:
             return None
-        if not self._is_for_keys and is_bytes(value):
+        if not self._is_for_keys and isinstance(value, BYTES_CLASSES):
             return bytes(value)
         try:
             if self._is_for_keys and (text := key_text(value)) is not None:
@@ -109,14 +110,9 @@ class PlainConverter(Converter):
         return value if isinstance(value, dict | list) else self.read_json(data)
 
 
-def is_bytes(value: object) -> bool:
-    """Return whether a value is written unchanged."""
-    return isinstance(value, _BYTES_CLASSES)
-
-
 def key_text(key: object) -> str | None:
     """Return a key as text if it is written without quotes, or else None."""
-    if key.__class__ is not str and isinstance(key, _TEXT_CLASSES):
+    if key.__class__ not in (str, dict) and isinstance(key, _TEXT_CLASSES):
         key = simplify_value(key)
     return key if isinstance(key, str) else None
 

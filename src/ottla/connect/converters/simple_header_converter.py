@@ -48,6 +48,8 @@ class SimpleHeaderConverter(Converter):
 def parse_header_value(text: str) -> Typed:
     """Infer a text's schema and value, unless that would change the text."""
     schema, value = parse_string(text)
+    if value is text:
+        return _STRING, text
     with suppress(DataError, RecursionError):
         if value is not None and format_header_value(schema, value) == text:
             return schema, value

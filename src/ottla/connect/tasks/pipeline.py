@@ -6,7 +6,7 @@ step is hardly faster, and plugins would see the records that follow a failed re
 
 from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.client.core.consumer.record import RawRecord
@@ -23,9 +23,8 @@ from ottla.connect.api.transformation import Predicate, Transformation
 from ottla.connect.config.connector_config import Configured, describe_internal_topic
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.converters.plain_converter import PlainConverter
 from ottla.connect.tasks.type_reader import TypeReader
-from ottla.connect.tasks.type_writer import TypeWriter, drops_schemas, plain_key_headers
+from ottla.connect.tasks.type_writer import TypeWriter, plain_key_headers
 from ottla.connect.tasks.written_forms import WrittenForms
 from ottla.connect.values import type_header
 from ottla.protocol.errors import KafkaError
@@ -44,6 +43,7 @@ This is a plain tuple, because a NamedTuple takes several times as long to creat
 """
 Kind = TypeVar("Kind", bound=Plugin)
 AnyRecord = TypeVar("AnyRecord", bound=Record)
+_TYPE_HEADERS: Final = (type_header.KEY_HEADER, type_header.VALUE_HEADER)
 _POLICY: Final = FailurePolicy(outage_errors=[Retry])
 _SYSTEM_ERRORS: Final = (ConnectError, ConfigException, KafkaError, OSError, MemoryError, ImportError)
 
@@ -142,12 +142,13 @@ class Pipeline:
         self.forms = WrittenForms(converters, {part for part in converters if _is_own(part, properties)})
         connector = configured.connector
         self._type_writer = None
-        if isinstance(connector, Source) and any(map(drops_schemas, converters.values())):
-            self._type_writer = TypeWriter(_type_headers_of(connector), *converters.values())
+        if isinstance(connector, Source) and self.forms.schemaless:
+            self._type_writer = TypeWriter(_type_headers_of(connector), self.forms)
 
         sink = connector if isinstance(connector, Sink) else None
         self._uses_key = sink is None or _is_key_used(self._chain, sink)
         self._replaces_key = any(link.replaces_key for link in self._chain)
+        self._decode_type_header = lru_cache(64)(self._decode_header)  # most records repeat theirs
         reader = partial(TypeReader, sink=sink, has_transformations=bool(self._chain))
         self._key_reader = reader(type_header.KEY_HEADER, self.key_converter)
         self._value_reader = reader(type_header.VALUE_HEADER, self.value_converter)
@@ -183,10 +184,8 @@ class Pipeline:
         except BaseException as error:
             raise StageError(Stage.VALUE_CONVERTER, self.value_converter.class_name, error) from error
 
-        if self._type_writer is not None:
-            self.forms.note(record)
-            added = self._type_writer.headers(record, key, value)
-            raw_headers = [*raw_headers, *self._encode_headers(topic, added)] if added else raw_headers
+        if self._type_writer is not None and (added := self._type_writer.headers(record, key, value)):
+            raw_headers = [*raw_headers, *self._encode_headers(topic, added)]
         return topic, key, value, raw_headers, record.partition, record.timestamp_ms
 
     def encode_key(
@@ -194,7 +193,7 @@ class Pipeline:
     ) -> tuple[bytes | None, tuple[tuple[str, bytes | None], ...]]:
         """Serialize a key without a schema, and return it with the type header that a source would add."""
         data = self.key_converter.serialize(topic, None, key)
-        if data is None or not isinstance(self.key_converter, PlainConverter):
+        if data is None or "key" not in self.forms.plain:
             return data, ()
         return data, tuple(self._encode_headers(topic, plain_key_headers(None, key, data, ())))
 
@@ -266,10 +265,20 @@ class Pipeline:
     def _decode_headers(self, topic: str, headers: RawHeaders) -> tuple[Header, ...]:
         """Deserialize headers. Raises StageError."""
         try:
-            decoded = [(key, self.header_converter.deserialize(topic, data)) for key, data in headers]
-            return tuple(Header(key, value, schema) for key, (schema, value) in decoded)
+            return tuple(
+                [
+                    (self._decode_type_header if key in _TYPE_HEADERS else self._decode_header)(
+                        topic, key, data
+                    )
+                    for key, data in headers
+                ]
+            )
         except BaseException as error:
             raise StageError(Stage.HEADER_CONVERTER, self.header_converter.class_name, error) from error
+
+    def _decode_header(self, topic: str, key: str, data: bytes | None) -> Header:
+        schema, value = self.header_converter.deserialize(topic, data)
+        return Header(key, value, schema)
 
     def _encode_headers(self, topic: str, headers: Sequence[Header]) -> RawHeaders:
         serialize = self.header_converter.serialize

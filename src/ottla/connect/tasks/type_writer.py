@@ -5,11 +5,10 @@ from decimal import Decimal
 from functools import lru_cache
 from typing import Final
 
-from ottla.connect.api.converter import Converter
 from ottla.connect.api.records import Header, SourceRecord
 from ottla.connect.api.schema import Schema
-from ottla.connect.converters.json.converter import JsonConverter
-from ottla.connect.converters.plain_converter import PlainConverter, is_bytes, is_read_as_text, key_text
+from ottla.connect.converters.plain_converter import BYTES_CLASSES, is_read_as_text, key_text
+from ottla.connect.tasks.written_forms import WrittenForms
 from ottla.connect.values.logical_types import logical_type
 from ottla.connect.values.plain_form import plain_type
 from ottla.connect.values.type_header import (
@@ -21,48 +20,39 @@ from ottla.connect.values.type_header import (
     sealed_header,
 )
 
+Headers = tuple[Header, ...]
 _BY_CLASS: Final = {bool: "boolean", int: "int64", float: "float64", Decimal: "decimal"}
 
 
-def drops_schemas(converter: Converter) -> bool:
-    return isinstance(converter, PlainConverter) or (
-        isinstance(converter, JsonConverter) and not converter.schemas_enable
-    )
-
-
 class TypeWriter:
-    """Describes a record as its converters have written it.
+    """Describes each record as its converters have written it: in headers, and to `forms`.
 
     Args:
         describe: Returns the headers that the source derives from a record's schemas.
     """
 
-    def __init__(
-        self,
-        describe: Callable[[SourceRecord], tuple[Header, ...]],
-        key_converter: Converter,
-        value_converter: Converter,
-    ) -> None:
+    def __init__(self, describe: Callable[[SourceRecord], Headers], forms: WrittenForms) -> None:
         self._describe = describe
-        self._has_plain_keys = isinstance(key_converter, PlainConverter)
-        self._has_plain_values = isinstance(value_converter, PlainConverter)
+        self._forms = forms
 
-    def headers(self, record: SourceRecord, key: bytes | None, value: bytes | None) -> tuple[Header, ...]:
+    def headers(self, record: SourceRecord, key: bytes | None, value: bytes | None) -> Headers:
         """Return the type headers for a record that was serialized to `key` and `value`."""
+        forms = self._forms
         headers = self._describe(record)
-        if self._has_plain_keys and key is not None and record.key.__class__ is not dict:
-            headers = plain_key_headers(record.key_schema, record.key, key, headers)
-        if not self._has_plain_values or value is None:
-            return headers
+        if "key" in forms.schemaless and key is not None and record.key.__class__ is not dict:
+            if key_text(record.key) is not None:
+                forms.note(record.topic, "key")
+            if "key" in forms.plain:
+                headers = plain_key_headers(record.key_schema, record.key, key, headers)
 
-        if is_bytes(record.value):
-            return (*_without(headers, VALUE_HEADER), sealed_header(VALUE_HEADER, RAW, value))
-        return headers and tuple(map(_for_plain_value, headers))
+        if value is not None and isinstance(record.value, BYTES_CLASSES):
+            forms.note(record.topic, "value")
+            if "value" in forms.plain:
+                return (*_without(headers, VALUE_HEADER), sealed_header(VALUE_HEADER, RAW, value))
+        return tuple(map(_for_plain_value, headers)) if headers and "value" in forms.plain else headers
 
 
-def plain_key_headers(
-    schema: Schema | None, key: object, data: bytes, headers: tuple[Header, ...]
-) -> tuple[Header, ...]:
+def plain_key_headers(schema: Schema | None, key: object, data: bytes, headers: Headers) -> Headers:
     """Tell readers of a number that it isn't text, and readers of text that looks like JSON that it is."""
     if key_text(key) is not None:
         own = () if is_read_as_text(data) else (sealed_header(KEY_HEADER, RAW, data),)
@@ -71,7 +61,7 @@ def plain_key_headers(
         own = (sealed_header(KEY_HEADER, logical, data),)
     else:
         return headers
-    return (*own, *_without(headers, KEY_HEADER)) if headers else own
+    return own + _without(headers, KEY_HEADER)
 
 
 def _for_plain_value(header: Header) -> Header:
@@ -83,5 +73,5 @@ def _plain_header(text: str) -> Header:
     return header_of(VALUE_HEADER, {name: plain_type(logical) for name, logical in parse_types(text).items()})
 
 
-def _without(headers: tuple[Header, ...], name: str) -> tuple[Header, ...]:
-    return tuple(header for header in headers if header.key != name)
+def _without(headers: Headers, name: str) -> Headers:
+    return headers and tuple(header for header in headers if header.key != name)

@@ -3,9 +3,8 @@
 from collections.abc import Mapping, Set
 
 from ottla.connect.api.converter import Converter
-from ottla.connect.api.records import SourceRecord
-from ottla.connect.converters.plain_converter import PlainConverter, is_bytes, key_text
-from ottla.connect.tasks.type_writer import drops_schemas
+from ottla.connect.converters.json.converter import JsonConverter
+from ottla.connect.converters.plain_converter import PlainConverter
 
 
 class WrittenForms:
@@ -18,14 +17,20 @@ class WrittenForms:
 
     def __init__(self, converters: Mapping[str, Converter], named: Set[str]) -> None:
         self.plain = {part for part, converter in converters.items() if isinstance(converter, PlainConverter)}
-        self.inherited = {part for part, converter in converters.items() if drops_schemas(converter)} - named
-        """The parts for which the worker has chosen between `PlainConverter` and JSON without schemas."""
-        self.unchosen: dict[str, set[str]] = {}
-        """By topic, the inherited parts in which a record had a text key or a value of bytes."""
+        self.schemaless = self.plain | {
+            part
+            for part, converter in converters.items()
+            if isinstance(converter, JsonConverter) and not converter.schemas_enable
+        }
+        self.inherited = self.schemaless - named
+        """The parts for which the worker has chosen between those two converters."""
+        self.unchosen: set[tuple[str, str]] = set()
+        """The topics and inherited parts in which a record had a text key or a value of bytes."""
+        self.checked_topics: set[str] = set()
+        """The topics that have passed the check since their last new entry in `unchosen`."""
 
-    def note(self, record: SourceRecord) -> None:
-        """Take note of a record that has been encoded."""
-        if "key" in self.inherited and key_text(record.key) is not None:
-            self.unchosen.setdefault(record.topic, set()).add("key")
-        if "value" in self.inherited and is_bytes(record.value):
-            self.unchosen.setdefault(record.topic, set()).add("value")
+    def note(self, topic: str, part: str) -> None:
+        """Take note of a text key or a value of bytes."""
+        if part in self.inherited and (topic, part) not in self.unchosen:
+            self.unchosen.add((topic, part))
+            self.checked_topics.discard(topic)

@@ -21,6 +21,7 @@ _SECOND_NS: Final = 10**9
 _DAY_NS: Final = 86_400 * _SECOND_NS
 _CYCLE_DAYS: Final = 146_097
 """The calendar repeats every 400 years, which is this many days."""
+_TWO_DIGITS: Final = [f"{number:02}" for number in range(60)]
 _UNAVAILABLE_NUMBERS: Final = list(PLACEHOLDER.encode())
 _SCALARS: Final = frozenset({str, int, float, bool, Decimal, type(None)})
 _PLAIN_TYPES: Final = {
@@ -133,6 +134,7 @@ def _spell_map(spell_key: Convert, spell_item: Convert, entries: Any) -> Any:
 # The functions below don't use `datetime`, which has neither nanoseconds nor all of PostgreSQL's years.
 
 
+@lru_cache(1024)
 def _date_text(days: int) -> str:
     cycles, rest = divmod(days, _CYCLE_DAYS)
     day = EPOCH.date() + timedelta(rest)
@@ -146,7 +148,9 @@ def _time_text(nanoseconds: int) -> str:
     if not 0 <= nanoseconds <= _DAY_NS:  # PostgreSQL allows 24:00:00
         raise ValueError
     seconds, fraction_ns = divmod(nanoseconds, _SECOND_NS)
-    return f"{seconds // 3600:02}:{seconds // 60 % 60:02}:{seconds % 60:02}{_fraction_text(fraction_ns)}"
+    minutes, second = divmod(seconds, 60)
+    hour, minute = divmod(minutes, 60)
+    return f"{_TWO_DIGITS[hour]}:{_TWO_DIGITS[minute]}:{_TWO_DIGITS[second]}{_fraction_text(fraction_ns)}"
 
 
 def _timestamp_text(nanoseconds: int) -> str:

@@ -44,14 +44,13 @@ class PlainTopics:
         self._storage = storage
         self._cluster = cluster
         self._steps = steps
-        self.is_needed = bool(forms.plain or forms.inherited)
         self._marked: dict[str, set[str]] = {}
         """The parts, `key` and `value`, that are plain in each prepared topic."""
 
     async def prepare(self, topic: str) -> None:
         """Load a topic's mark, or mark the topic if it is empty. Call this before the first write."""
         plain_parts = self._forms.plain
-        if not self.is_needed:
+        if not plain_parts and not self._forms.inherited:
             return
 
         marked = await self._load(topic)
@@ -67,20 +66,13 @@ class PlainTopics:
         if parts := self._marked.get(topic, set()) & self._forms.plain:
             await self._store(topic, parts)
 
-    def clears(self, topic: str) -> bool:
-        """Return whether a topic is prepared, and `check` would pass."""
-        return topic in self._marked and self._changed_part(topic) is None
-
     def check(self, topic: str) -> None:
         """Raise ConnectError if the records encoded for a prepared topic would change its form."""
-        if part := self._changed_part(topic):
-            raise ConnectError(_CHOICE.format(*_FORMS[part], topic=topic, part=part))
-
-    def _changed_part(self, topic: str) -> str | None:
-        for part in self._forms.unchosen.get(topic, ()):
-            if (part in self._marked[topic]) != (part in self._forms.plain):
-                return part
-        return None
+        for part, texts in _FORMS.items():
+            is_changed = (part in self._marked.get(topic, ())) != (part in self._forms.plain)
+            if is_changed and (topic, part) in self._forms.unchosen:
+                raise ConnectError(_CHOICE.format(*texts, topic=topic, part=part))
+        self._forms.checked_topics.add(topic)
 
     async def _load(self, topic: str) -> set[str]:
         with self._steps.step(f"the format of topic {topic}"):

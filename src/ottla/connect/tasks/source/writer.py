@@ -335,7 +335,7 @@ class SourceWriter:
 
         encode = self._pipeline.encode
         append = self._producer.buffer.appender.append
-        plain_topics = self._parts.plain_topics
+        checked_topics = self._pipeline.forms.checked_topics
         first = self._taken_count
         self._taken_count = self._taken_count + len(taken)
 
@@ -361,8 +361,8 @@ class SourceWriter:
 
             topic, key, value, headers, partition, timestamp_ms = encoded
             try:
-                is_cleared = not plain_topics.is_needed or plain_topics.clears(topic)
-                batch = append(topic, value, key, headers, partition, timestamp_ms) if is_cleared else None
+                is_checked = topic in checked_topics  # otherwise, `_append` checks the topic's form
+                batch = append(topic, value, key, headers, partition, timestamp_ms) if is_checked else None
             except (TypeError, ValueError):  # `_append` reports the error
                 batch = None
             if batch is None:
