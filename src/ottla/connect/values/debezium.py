@@ -9,6 +9,7 @@ from typing import Any, Final
 DEFAULT_ROUTE_COLUMN: Final = "aggregatetype"
 """The column of an outbox table that names an event's topic."""
 PLACEHOLDER: Final = "__debezium_unavailable_value"
+_DEFAULT_ARRAY: Final = list(PLACEHOLDER.encode())
 EPOCH: Final = datetime(1970, 1, 1)  # noqa: DTZ001  # for columns without a time zone
 ENVELOPE: Final = frozenset(("op", "source", "before", "after"))
 INFINITIES: Final = {
@@ -21,6 +22,15 @@ INFINITE_DATES: Final = INFINITIES["date"]
 INFINITE_TIMESTAMPS: Final = INFINITIES["timestamp-ms"] | INFINITIES["timestamp-us"]
 NOT_FINITE: Final = {"NaN": "NAN", "Infinity": "POSITIVE_INFINITY", "-Infinity": "NEGATIVE_INFINITY"}
 """Maps PostgreSQL's spelling of each non-finite decimal to Debezium's spelling."""
+
+
+class UnavailableArray(list[int]):
+    """The placeholder for an array of numbers, which are the bytes of its text, and never dates."""
+
+
+def is_unavailable_array(items: object) -> bool:
+    """Return whether an array is a placeholder. Once it is serialized, only the default one is recognized."""
+    return isinstance(items, UnavailableArray) or items == _DEFAULT_ARRAY
 
 
 def is_event(value: Mapping[Any, Any]) -> bool:

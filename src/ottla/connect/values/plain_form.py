@@ -12,7 +12,7 @@ from functools import lru_cache, partial
 from typing import Any, Final
 
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.values.debezium import EPOCH, INFINITE_DATES, INFINITE_TIMESTAMPS, PLACEHOLDER
+from ottla.connect.values.debezium import EPOCH, INFINITE_DATES, INFINITE_TIMESTAMPS, is_unavailable_array
 from ottla.connect.values.invalid_value import InvalidValue
 from ottla.connect.values.logical_types import Convert, decoders, logical_type, meaning, unchanged
 from ottla.connect.values.schema_cache import SchemaCache
@@ -22,7 +22,6 @@ _DAY_NS: Final = 86_400 * _SECOND_NS
 _CYCLE_DAYS: Final = 146_097
 """The calendar repeats every 400 years, which is this many days."""
 _TWO_DIGITS: Final = [f"{number:02}" for number in range(60)]
-_UNAVAILABLE_NUMBERS: Final = list(PLACEHOLDER.encode())
 _SCALARS: Final = frozenset({str, int, float, bool, Decimal, type(None)})
 _PLAIN_TYPES: Final = {
     "date": "date-text",
@@ -74,11 +73,6 @@ def plain_value(schema: Schema | None, value: Any) -> Any:
 def iso_text(value: date | time) -> str:
     """Format a date or a time. It only gets an offset if it has a zone."""
     return value.isoformat().replace("+00:00", "Z")
-
-
-def is_unavailable_array(items: object) -> bool:
-    """Return whether an array is capture's placeholder. Its numbers aren't dates, and sinks look for them."""
-    return items == _UNAVAILABLE_NUMBERS
 
 
 def _with_iso_texts(value: Any) -> Any:

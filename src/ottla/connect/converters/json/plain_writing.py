@@ -8,9 +8,10 @@ from msgspec import Raw
 
 from ottla.connect.api.schema import DECIMAL_NAME, Schema, Type
 from ottla.connect.converters.json.writing import Writer, Writers
+from ottla.connect.values.debezium import is_unavailable_array
 from ottla.connect.values.logical_types import logical_type
 from ottla.connect.values.numbers import format_decimal
-from ottla.connect.values.plain_form import is_unavailable_array, speller
+from ottla.connect.values.plain_form import speller
 from ottla.connect.values.validation import LOGICAL_NAMES
 
 _FLOAT_DIGITS: Final = 15

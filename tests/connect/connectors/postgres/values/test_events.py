@@ -1,12 +1,16 @@
+import json
+
 import pytest
 
 from ottla.config.config_exception import ConfigException
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.connectors.postgres.values.column_masks import parse_column_masks
 from ottla.connect.connectors.postgres.values.events import Events, Place
-from ottla.connect.connectors.postgres.values.pgoutput import Relation, TableChange
+from ottla.connect.connectors.postgres.values.pgoutput import UNCHANGED, Relation, TableChange
 from ottla.connect.connectors.postgres.values.tables import Column, EventField, Table, field_of
 from ottla.connect.connectors.postgres.values.types import Codecs, PgType
+from ottla.connect.converters.plain_converter import PlainConverter
+from ottla.connect.values.debezium import PLACEHOLDER, placeholders
 
 
 def test_an_invalid_record_does_not_expose_excluded_or_masked_values() -> None:
@@ -20,6 +24,19 @@ def test_an_invalid_record_does_not_expose_excluded_or_masked_values() -> None:
     events = Events(prefix="db", database="db", has_tombstones=True, has_context=False, skipped=())
     (record,) = events.of(table, TableChange("c", 1, None, ["Ada", "NaN", "70"]), Place(1, 1, 0), None)
     assert record.value == b'{"op":"c","before":null,"after":{"dose":"NaN","kg":"*"}}'
+
+
+@pytest.mark.parametrize("placeholder", [PLACEHOLDER, "same"])
+def test_the_placeholder_for_an_array_of_dates_is_not_written_as_dates(placeholder: str) -> None:
+    visits = Column("visits", PgType("_date", element=PgType("date")))
+    fields = [field_of(0, visits, Codecs().of(visits.type))]
+    relation = Relation(1, "public", "stays", "d", [])
+    table = Table(relation, prefix="db", fields=fields, key=[], identity=[], placeholder=placeholder)
+    events = Events(prefix="db", database="db", has_tombstones=True, has_context=False, skipped=())
+    (record,) = events.of(table, TableChange("u", 1, None, [UNCHANGED]), Place(1, 1, 0), None)
+
+    data = PlainConverter.from_properties({}).serialize("t", record.value_schema, record.value)
+    assert json.loads(data)["after"]["visits"] in placeholders(placeholder)
 
 
 def test_a_config_variable_cannot_be_used_as_a_salt() -> None:

@@ -20,6 +20,7 @@ from ottla.connect.connectors.postgres.values.pgoutput import (
     escape_invalid_utf8,
 )
 from ottla.connect.connectors.postgres.values.types import Codec, PgType, UnsupportedValue, named
+from ottla.connect.values.debezium import UnavailableArray
 
 _STRING = Schema(Type.STRING)
 _LONG = Schema(Type.INT64)
@@ -203,7 +204,7 @@ class Table:
             value = text if inner.type is Type.STRING else text.encode()
             return [value] if element else value
         if element and element.type in _NUMBERS and not (element.name or "").startswith("org."):
-            return list(text.encode())
+            return UnavailableArray(text.encode())
         if schema.type is Type.MAP:
             return {text: text}
         raise DataError(
