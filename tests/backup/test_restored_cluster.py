@@ -119,6 +119,36 @@ async def test_retention_from_the_broker_properties_is_restored_as_a_topic_confi
     ]
 
 
+async def restored_retention(site: Site) -> list[str | None]:
+    """Return the topic's own `retention.ms` after a restore, if it has one."""
+    await site.write("a")
+    await site.back_up()
+    await site.lose_and_restore()
+    entries = (await site.admin.describe_configs(["vitals"]))["vitals"]
+    own = [entry for entry in entries if entry.source is ConfigSource.DYNAMIC_TOPIC_CONFIG]
+    return [entry.value for entry in own if entry.name == "retention.ms"]
+
+
+@on_site()
+async def test_a_week_that_nobody_chose_stays_unchosen(site: Site) -> None:
+    assert await restored_retention(site) == []
+
+
+@on_site(log_retention_hours="168")
+async def test_a_week_that_was_chosen_in_hours_is_restored(site: Site) -> None:
+    assert await restored_retention(site) == ["604800000"]
+
+
+@on_site(log_retention_minutes="10080")
+async def test_a_week_that_was_chosen_in_minutes_is_restored(site: Site) -> None:
+    assert await restored_retention(site) == ["604800000"]
+
+
+@on_site(log_retention_ms="604800000")
+async def test_a_week_that_was_chosen_in_milliseconds_is_restored(site: Site) -> None:
+    assert await restored_retention(site) == ["604800000"]
+
+
 @on_site(authorizer_class_name=AUTHORIZER, allow_everyone_if_no_acl_found="true")
 async def test_topics_that_the_backup_cannot_read_or_describe_are_reported(site: Site) -> None:
     await site.write("a")

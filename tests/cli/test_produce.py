@@ -196,7 +196,7 @@ def aged(kafka: Kafka) -> str:
         ("alter-config --set retention.ms=48h", 8),
         ("alter-config --set retention.ms=30ms", 10),
         ("alter-config --set retention.bytes=4kB", 6),
-        ("alter-config --unset retention.ms", 3),
+        ("alter-config --unset retention.ms", 0),
         ("empty", 10),
         ("delete", 10),
     ],

@@ -140,6 +140,7 @@ def own_settings(operator: Operator) -> list[str]:
         "cleanup.policy=compact",
         "delete.retention.ms=604800000",
         "min.compaction.lag.ms=60000",
+        "segment.bytes=2000000000",
     ],
 )
 def test_unsetting_a_setting_that_protects_records_requires_prune(operator: Operator, setting: str) -> None:
@@ -165,6 +166,7 @@ def test_unsetting_a_setting_that_protects_records_requires_prune(operator: Oper
         "cleanup.policy: 'compact,delete'",
         "delete.retention.ms: 1000",
         "max.compaction.lag.ms: 60000",
+        "segment.bytes: 2000000",
         "remote.storage.enable: false",
     ],
 )
@@ -174,6 +176,11 @@ def test_a_setting_whose_default_keeps_as_much_is_unset_without_prune(
     operator.apply(f"topics: {{a: {{config: {{{setting}}}}}}}")
     assert operator.apply("topics: {a: }").count("\n") == 3
     assert own_settings(operator) == []
+
+
+def test_choosing_the_default_week_prints_a_warning(operator: Operator) -> None:
+    operator.apply("topics: {a: }")
+    assert "! Loses data" in operator.apply("topics: {a: {config: {retention.ms: 604800000}}}")
 
 
 def test_prune_unsets_settings_that_are_only_valid_together(operator: Operator) -> None:

@@ -122,7 +122,7 @@ def test_a_write_by_a_clock_that_was_far_ahead_does_not_delay_retention() -> Non
         await days.wait(-_YEAR_DAYS)
         assert days.start_offset == 1
 
-    with_topic({}, check)
+    with_topic({"retention.ms": str(7 * _DAY_MS)}, check)
 
 
 def test_recent_writes_do_not_delay_the_size_limit_or_delete_records() -> None:

@@ -126,6 +126,24 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
             "ignorable": True,
         },
     ],
+    "DescribeConfigsRequest": [
+        {
+            "name": "IncludeRetentionRule",
+            "type": "bool",
+            "taggedVersions": "4+",
+            "tag": 10000,
+            "ignorable": True,
+        },
+    ],
+    "DescribeConfigsResponse": [
+        {
+            "name": "SparesSmallPartitions",
+            "type": "bool",
+            "taggedVersions": "4+",
+            "tag": 10000,
+            "ignorable": True,
+        },
+    ],
     "RemoteLogSegmentMetadataRecord": [
         {
             "name": "LastWriteMs",

@@ -13,9 +13,11 @@ from ottla.client.administering.configs import describe_configs
 from ottla.client.administering.offsets import delete_before
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import configs
+from ottla.client.core.admin.configs import ConfigSource
 from ottla.client.core.admin.topics import create_partitions, delete_topics
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.brokers import call_or_none, fetch_leader_offsets, probe_brokers, validate
+from ottla.overview.default_week import describe_default_week, fetch_default_week
 from ottla.overview.lagging_groups import LaggingGroups
 from ottla.overview.phrases import join_truncated
 from ottla.overview.retention import Excess, describe_excess, excess_of, limit_of
@@ -76,20 +78,38 @@ class TopicPlanner:
         after = {key: value for key, value in old.items() if key not in reset} | new
         after = defaults | after
         effects = [_difference(key, old.get(key, ""), after.get(key)) for key in given]
+
+        week = await fetch_default_week(self._cluster, [self._name])
+        own = {entry.name for entry in entries if entry.source is ConfigSource.DYNAMIC_TOPIC_CONFIG}
+        changed = [key for key in given if key in new or key in own]
+        kept_before = week.kept_bytes.get(self._name)
+        kept_bytes = week.kept_bytes_with(after, is_chosen="retention.ms" in own.difference(reset).union(new))
         warnings = [
-            warning for key in given for warning in data_loss_warnings(key, old.get(key, ""), after.get(key))
+            warning
+            for key in changed
+            for warning in data_loss_warnings(key, old.get(key, ""), after.get(key), kept_before)
         ]
+
         change = TopicChange(partial(self._cluster.call, call), effects, warnings)
-        if given.keys().isdisjoint(_RETENTION_KEYS):
+        if given.keys().isdisjoint(_RETENTION_KEYS) and kept_bytes == kept_before:
             return change._replace(records_deleted=None if warnings else 0)
 
+        if kept_bytes is not None:
+            effects.append(describe_default_week(kept_bytes))
         after["segment.bytes"] = old.get("segment.bytes", "")  # existing segments keep their size
-        if (excess := await self._excess(after)) is None:
+        if (excess := await self._excess(after, kept_bytes)) is None:
             effects.append(Text("Can't determine how many records exceed the retention limits."))
             return change._replace(effects=effects, records_deleted=None)
 
-        effects += describe_excess(excess, self._records, after)
-        return change._replace(effects=effects, records_deleted=sum(part.records for part in excess))
+        count = sum(part.records for part in excess)
+        if kept_bytes is not None and any(part.too_old for part in excess):
+            # Deletion stops somewhere below `kept_bytes`, so neither a number nor a time can be promised.
+            effects.append(
+                Text("Up to {count} of {total} records are deleted.", count=count, total=self._records)
+            )
+        else:
+            effects += describe_excess(excess, self._records, after)
+        return change._replace(effects=effects, records_deleted=count)
 
     async def plan_add_partitions(self, added: int) -> TopicChange:
         before = len(self._partitions)
@@ -142,8 +162,11 @@ class TopicPlanner:
         if is_internal_state_topic(self._name):
             yield Text("This name looks like a state topic used by brokers, Streams or Connect.")
 
-    async def _excess(self, values: Mapping[str, str]) -> list[Excess] | None:
-        """Estimate how many records in each partition exceed the retention limits, or return None."""
+    async def _excess(self, values: Mapping[str, str], kept_bytes: int | None) -> list[Excess] | None:
+        """Estimate how many records in each partition exceed the retention limits, or return None.
+
+        If `kept_bytes` is given, nothing in a partition of up to that size is too old.
+        """
         if self._offline or not values.keys() >= set(_RETENTION_KEYS):
             return None
         if "delete" not in values["cleanup.policy"]:
@@ -164,6 +187,8 @@ class TopicPlanner:
             records = partition.records or 0
             too_old = records if offset < 0 else offset - (partition.start or 0)
             size = max(partition.size or 0, partition.remote_size or 0)  # the two tiers overlap
+            if kept_bytes is not None and partition.size is not None and size <= kept_bytes:
+                too_old = 0
             excess.append(excess_of(values, records=records, too_old=too_old, size=size))
         return excess
 
@@ -172,15 +197,19 @@ class TopicPlanner:
         return {entry.name: entry.value for entry in described.get(resource, ()) if entry.value is not None}
 
 
-def data_loss_warnings(key: str, old: str, new: str | None) -> Iterator[Text]:
+def data_loss_warnings(key: str, old: str, new: str | None, kept_bytes: int | None = None) -> Iterator[Text]:
     """Yield a warning if changing a setting to `new` would delete records.
 
-    `new` must be a valid value, or None for a default that isn't known.
+    `new` must be a valid value, or None for a default that isn't known. `kept_bytes` is the topic's entry in
+    `DefaultWeek.kept_bytes` before the change.
     """
     if key in (*_RETENTION_KEYS, *_COMPACTION_DELAYS) and new is None:
         yield Text("Loses data if the brokers' default retains less than {key}={old}.", key=key, old=old)
     elif key in _LIMITS and limit_of(new) < limit_of(old):
         yield Text("Loses data: records that exceed the new, lower {key} are deleted.", key=key)
+    elif kept_bytes is not None and _spares_less(key, new, kept_bytes):
+        size = with_unit("segment.bytes", str(kept_bytes))
+        yield Text("Loses data: partitions of up to {size} no longer keep all their old records.", size=size)
     elif key in _COMPACTION_DELAYS and limit_of(new) < limit_of(old):
         yield Text("Loses data: compaction removes old values or tombstones sooner.")
     elif key == "remote.storage.enable" and old == "true" and (new or "false").lower() != old:
@@ -190,6 +219,13 @@ def data_loss_warnings(key: str, old: str, new: str | None) -> Iterator[Text]:
             yield Text("Loses data: compaction keeps only the latest record of each key.")
         if "delete" in new and "delete" not in old:
             yield Text("Loses data: old records are deleted, even the latest record of a key.")
+
+
+def _spares_less(key: str, new: str | None, kept_bytes: int) -> bool:
+    """Return whether a change lets records expire that the default week has spared so far."""
+    if key == "segment.bytes":
+        return new is None or int(new) < kept_bytes
+    return key == "retention.ms" and limit_of(new) < inf
 
 
 def _difference(key: str, old: str, new: str | None) -> Text:

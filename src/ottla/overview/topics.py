@@ -54,6 +54,8 @@ class TopicsState(NamedTuple):
     """The broker addresses, formatted for `--bootstrap-server`."""
     partitions: dict[str, list[PartitionState]]
     is_one: bool
+    kept_bytes: int | None = None
+    """The one topic's entry in `DefaultWeek.kept_bytes`, if it was fetched."""
 
 
 async def fetch_topics(cluster: Cluster, name: str | None, copies: RemoteCopies | None = None) -> TopicsState:

@@ -22,3 +22,11 @@ def reserve_bytes(log_bytes: int) -> int:
     other files.
     """
     return min(RESERVE_BYTES_MAX, log_bytes // 10)
+
+
+def kept_on_full_disk(kept_bytes: int) -> int:
+    """Return how much of a log without a chosen retention outlives the week, on a disk below its reserve.
+
+    It isn't zero, because deleting a small catalog frees nothing when another program has filled the disk.
+    """
+    return kept_bytes // 1024

@@ -187,3 +187,23 @@ def test_a_limited_user_is_told_what_is_hidden(page: Page) -> None:
             check_both_languages(page, "transactions-hidden")
             page.get_by_title("Español").click()
             expect(page.get_by_role("cell", name="Desconocido")).to_be_visible()
+
+
+def test_a_topic_that_loses_records_to_the_default_week_is_pointed_out(
+    page: Page, kafka: Kafka, url: str
+) -> None:
+    topic = kafka.topic(segment_bytes=2**20)
+    for _ in range(3):
+        kafka.produce(topic, b"x" * 600_000)
+
+    page.goto(f"{url}/topics/{topic}/settings?q=retention")
+    expect(page.get_by_text("Nobody has chosen a retention")).to_be_visible()
+    check_both_languages(page, "default-week-settings")
+
+    page.goto(f"{url}/topics/{topic}/settings/preview?key=retention.ms&value=7d")
+    expect(page.get_by_text("no longer keep all their old records")).to_be_visible()
+    check_both_languages(page, "default-week-preview")
+
+    page.goto(url)
+    expect(page.get_by_text("Nobody chose this retention")).to_be_visible()
+    check_both_languages(page, "default-week-hint")

@@ -16,6 +16,7 @@ from ottla.client.core.admin.permissions import hidden_topics, permissions_by_to
 from ottla.client.core.admin.quotas import describe_quotas
 from ottla.client.core.admin.scram import describe_credentials
 from ottla.client.diagnostics.diagnosis import permission_advice
+from ottla.overview.brokers import call_or_none
 from ottla.protocol.acls import Acl, AclFilter, PatternType
 from ottla.protocol.authorization import Operation, ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -38,6 +39,7 @@ _OWN_SOURCES: Final = {
     ConfigResourceType.CLIENT_METRICS: ConfigSource.DYNAMIC_CLIENT_METRICS_CONFIG,
 }
 _RETENTION_DEFAULTS: Final = {"retention.ms": str(LogConfig().retention_ms), "cleanup.policy": "delete"}
+_RETENTION_TIMES: Final = ("log.retention.ms", "log.retention.minutes", "log.retention.hours")
 _TOPICS_PER_REQUEST: Final = 200
 _ABSENT_TOPIC: Final = "0-absent-topic-that-the-backup-asks-for"
 
@@ -54,6 +56,8 @@ class ClusterMetadata:
         """How long tombstones are retained, for each topic that the backup is allowed to read."""
         self.tiered: set[str] = set()
         self.compacted: set[str] = set()
+        self._on_default_week: set[str] = set()
+        """The topics that inherit a week from a broker's config file, or from the built-in default."""
 
     async def read(self, visible: Collection[str], excluded: Set[str], credentials: Credentials) -> None:
         """Read everything that the ACLs allow, and report the rest as omissions. Raises KafkaError."""
@@ -70,6 +74,7 @@ class ClusterMetadata:
 
         with self._if_allowed("the cluster's configuration and quotas", Operation.DESCRIBE_CONFIGS):
             await self._read_configs([ALL_BROKERS])
+            await self._record_chosen_week()
             await self._read_quotas()
         with self._if_allowed("the group configurations", Operation.DESCRIBE_CONFIGS, "--group", "*"):
             for kind in (ConfigResourceType.CLIENT_METRICS, ConfigResourceType.GROUP):
@@ -139,6 +144,9 @@ class ClusterMetadata:
                     self.compacted.add(name)
 
                 if not _is_restored(kind, entry):
+                    is_cluster_wide = entry.source is ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
+                    if entry.name == "retention.ms" and not is_cluster_wide:
+                        self._on_default_week.add(name)
                     continue
                 if entry.value is None:
                     self.omissions.append(
@@ -150,6 +158,37 @@ class ClusterMetadata:
                             resource_type=kind, resource_name=name, name=entry.name, value=entry.value
                         )
                     )
+
+    async def _record_chosen_week(self) -> None:
+        """If the brokers' files choose a week, set it on the topics, so that they still expire on time.
+
+        Only a broker's own settings reveal this. For a topic, `log.retention.hours=168` shows as the default.
+        """
+        topics = sorted(self._on_default_week - self.compacted)
+        if topics and await self._brokers_set_retention():
+            self.records += [
+                ConfigRecord(
+                    resource_type=ConfigResourceType.TOPIC,
+                    resource_name=topic,
+                    name="retention.ms",
+                    value=_RETENTION_DEFAULTS["retention.ms"],
+                )
+                for topic in topics
+            ]
+
+    async def _brokers_set_retention(self) -> bool:
+        """Return whether the first broker that responds has a retention time of its own."""
+        for node in sorted(self._cluster.view.nodes):
+            broker = ConfigResource(ConfigResourceType.BROKER, str(node))
+            if described := await call_or_none(
+                self._cluster, describe_configs([broker], names=_RETENTION_TIMES)
+            ):
+                return any(not entry.is_default for entry in described[broker])
+
+        self.omissions.append(
+            "The backup lacks the brokers' default retention, because no broker reported it."
+        )
+        return False
 
     async def _read_quotas(self) -> None:
         for parts, quotas in (await self._cluster.call(describe_quotas([], strict=False))).items():

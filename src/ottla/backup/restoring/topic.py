@@ -48,7 +48,7 @@ class RestoredTopic:
     refusals: dict[str, str] = field(default_factory=dict)
     """The error message for each group whose offsets couldn't be set."""
     has_expired_records: bool = False
-    """Whether any records are older than `retention.ms`, in which case the brokers will delete them
+    """Whether any records are older than `retention.ms`, in which case the brokers may delete them
     within a week."""
 
 

@@ -240,7 +240,7 @@ def _topic_lines(result: RestoredTopic) -> Iterator[str]:
     yield f"The topic {result.name} has {result.records:,} records."
     if result.has_expired_records:
         yield (
-            "Its oldest records are past the retention period, so the brokers will delete them within "
+            "Its oldest records are past the retention period, so the brokers may delete them within "
             "a week, or sooner if the retention is shorter. To keep them, delete the topic, and restore it "
             "with --keep-expired."
         )

@@ -111,7 +111,7 @@ def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) ->
 
     if (age_ms := wall_ms() - manifest.point_ms) > _OLD_MS and not keeps_expired:
         click.echo(
-            f"Warning: The restore point is {format_duration(age_ms)} old. Brokers will delete the records "
+            f"Warning: The restore point is {format_duration(age_ms)} old. Brokers may delete the records "
             f"whose retention has expired since then. To keep them, restore with {option}.",
             err=True,
         )

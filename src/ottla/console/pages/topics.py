@@ -12,6 +12,7 @@ from ottla.console.pages.topic_identity import check_identity
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.snapshot import Snapshot
+from ottla.overview.default_week import describe_default_week, fetch_default_week
 from ottla.overview.text import Text
 from ottla.overview.topics import PartitionState
 from ottla.overview.units import to_base_unit
@@ -98,6 +99,9 @@ async def show_settings(request: ConsoleRequest) -> Response:
         entries = []
         descriptions = {}
 
+    week = await fetch_default_week(request.cluster, [name] if entries else [])
+    kept_bytes = week.kept_bytes.get(name)
+
     entries.sort(key=lambda setting: (setting.source, setting.name))
     rows = listing(request.query, entries, lambda setting: setting.name)
     count = len(snapshot.topics[name])
@@ -108,6 +112,7 @@ async def show_settings(request: ConsoleRequest) -> Response:
         entries=entries,
         descriptions=descriptions,
         partitions=count,
+        retention_note=None if kept_bytes is None else describe_default_week(kept_bytes),
     )
 
 

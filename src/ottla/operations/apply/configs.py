@@ -12,6 +12,8 @@ from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, alter_con
 from ottla.operations.apply.change import PlannedChange, difference, resource_error_context
 from ottla.operations.apply.declarations import GroupDeclaration
 from ottla.overview.brokers import validate
+from ottla.overview.default_week import fetch_default_week
+from ottla.overview.text import Text
 from ottla.overview.topic_changes import data_loss_warnings
 from ottla.overview.topic_defaults import fetch_retention_defaults
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -48,16 +50,11 @@ async def config_changes(
         key: old[key] if key in old and _is_equal(old[key], value) else value for key, value in wanted.items()
     }
     unset = sorted(old.keys() - new)
-    is_topic = resource.type is ConfigResourceType.TOPIC
-    after = (await fetch_retention_defaults(cluster) if is_topic and unset else {}) | new
-    warnings = {
-        entry.name: list(data_loss_warnings(entry.name, entry.value or "", after.get(entry.name)))
-        for entry in entries
-        if old.get(entry.name) != new.get(entry.name)
-    }
+    changed = [entry for entry in entries if old.get(entry.name) != new.get(entry.name)]
+    warnings = await _warnings(cluster, resource, changed, new)
 
     name = f"{resource.type.name.lower()} {resource.name}"
-    kept = [] if prune else [key for key in unset if warnings[key]]
+    kept = [] if prune else [key for key in unset if warnings.get(key)]
     deletions = [
         PlannedChange(
             "delete", f"setting {key} of {name}", partial(cluster.call, alter_configs(resource, {}, [key]))
@@ -78,6 +75,22 @@ async def config_changes(
         warnings=[warning for key in warnings if key not in kept for warning in warnings[key]],
     )
     return [change, *deletions]
+
+
+async def _warnings(
+    cluster: Cluster, resource: ConfigResource, changed: Sequence[ConfigEntry], new: Mapping[str, str]
+) -> dict[str, list[Text]]:
+    """Return the data loss warnings for each changed setting. A setting that isn't in `new` is unset."""
+    if resource.type is not ConfigResourceType.TOPIC or not changed:
+        return {}
+
+    is_unsetting = any(entry.name not in new for entry in changed)
+    after = {**(await fetch_retention_defaults(cluster) if is_unsetting else {}), **new}
+    kept_bytes = (await fetch_default_week(cluster, [resource.name])).kept_bytes.get(resource.name)
+    return {
+        entry.name: list(data_loss_warnings(entry.name, entry.value or "", after.get(entry.name), kept_bytes))
+        for entry in changed
+    }
 
 
 async def export_groups(cluster: Cluster) -> dict[str, GroupDeclaration]:

@@ -8,6 +8,7 @@ from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.high_watermarks import watch_high_watermarks
 from ottla.overview.cluster.setup import fetch_setup
 from ottla.overview.cluster.state import ClusterState
+from ottla.overview.cluster.unchosen_retention import fetch_expiring_topics
 from ottla.overview.disks import survey_disks
 
 
@@ -27,9 +28,12 @@ async def diagnose(cluster: Cluster) -> ClusterState:
 
 
 async def _with_checks(cluster: Cluster, state: ClusterState) -> ClusterState:
+    setup = await fetch_setup(cluster, state)
+    survey = await survey_disks(cluster, state.responding)
     return replace(
         state,
-        setup=await fetch_setup(cluster, state),
-        disk_survey=await survey_disks(cluster, state.responding),
+        setup=setup,
+        disk_survey=survey,
+        expiring_topics=await fetch_expiring_topics(cluster, state, survey),
         writes=await watch_high_watermarks(cluster, state),
     )

@@ -13,6 +13,7 @@ from ottla.overview.cluster.offline import offline_findings
 from ottla.overview.cluster.setup import setup_findings
 from ottla.overview.cluster.state import ClusterState, NodeState, Writes
 from ottla.overview.cluster.stopping import suggest_more_replicas
+from ottla.overview.cluster.unchosen_retention import unchosen_retention_findings
 from ottla.overview.explanations.elections import suggest_preferred_election
 from ottla.overview.explanations.explanation import command, status_command
 from ottla.overview.findings import Finding, Severity, Suggestion
@@ -37,6 +38,7 @@ def findings(state: ClusterState) -> list[Finding]:
         *_topics(state),
         *_unreplicated_topics(state),
         *_backup(state),
+        *unchosen_retention_findings(state),
     ]
     problems += _unreachable_brokers(state)
     problems += [*state.tier_findings, *_remote_log_metadata(state), *state.dead_letters]

@@ -120,6 +120,8 @@ class ClusterState:
     disk_survey: DiskSurvey = field(default_factory=DiskSurvey)
     writes: Writes = field(default_factory=Writes)
     dead_letters: tuple[Finding, ...] = ()
+    expiring_topics: Sequence[str] = ()
+    """The topics that lose records to the default week."""
 
     @property
     def has_tiering(self) -> bool:

@@ -64,4 +64,7 @@ def test_every_field_maps_to_a_topic_config_with_the_same_name() -> None:
         "remote.storage.enable", "remote.log.copy.disable", "remote.copy.lag.ms", "remote.copy.lag.bytes",
         "local.retention.ms", "local.retention.bytes",
     }  # fmt: skip
-    assert {each.name.replace("_", ".") for each in fields(LogConfig) if each.init} == known
+    assert {each.name.replace("_", ".") for each in fields(LogConfig) if each.init} == {
+        *known,
+        "is.retention.chosen",
+    }

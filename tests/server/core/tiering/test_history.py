@@ -115,6 +115,8 @@ def test_the_remote_log_start_and_leader_epochs_survive_a_restart() -> None:
         ({"retention_bytes": 5 * BATCH_BYTES}, 4),
         ({"retention_bytes": 5 * BATCH_BYTES + 1}, 0),
         ({"retention_ms": 95}, 4),
+        ({"retention_ms": 95, "is_retention_chosen": False, "segment_bytes": 9 * BATCH_BYTES}, 0),
+        ({"retention_ms": 95, "is_retention_chosen": False, "segment_bytes": 9 * BATCH_BYTES - 1}, 4),
         ({"retention_ms": FOREVER, "retention_bytes": FOREVER}, 0),
         ({"retention_ms": 0, "cleanup_policy": frozenset()}, 0),
     ],

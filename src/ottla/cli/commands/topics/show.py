@@ -8,11 +8,12 @@ import click
 from ottla.cli.targets.cluster_access import TargetCluster, cluster_options
 from ottla.cli.targets.hints import hint_command
 from ottla.cli.targets.name_completion import complete_topics
-from ottla.cli.terminal.output import Screen, format_number, styled, table
+from ottla.cli.terminal.output import Screen, format_number, styled, table, wrap_paragraph
 from ottla.cli.workflows.overview import Overview, view_options
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigEntry
+from ottla.overview.default_week import describe_default_week, fetch_default_week
 from ottla.overview.phrases import format_size
 from ottla.overview.text import fill
 from ottla.overview.tiering.copies import RemoteCopies
@@ -30,7 +31,7 @@ _ALWAYS_SHOWN: Final = ("cleanup.policy", "min.insync.replicas", "retention.byte
 @view_options
 def show_any(target: TargetCluster, topic: str | None = None, **view: Any) -> int:
     """Show all topics, or the partitions of TOPIC."""
-    fetch = partial(fetch_topics, name=topic, copies=RemoteCopies())
+    fetch = partial(_fetch, name=topic, copies=RemoteCopies())
     return Overview(screen, as_json).show_cluster(target, fetch, **view)
 
 
@@ -54,13 +55,26 @@ def describe(target: TargetCluster, topic: str, **view: Any) -> int:
     copies = RemoteCopies()
 
     async def fetch(cluster: Cluster) -> _Description:
-        state = await fetch_topics(cluster, topic, copies)
+        state = await _fetch(cluster, topic, copies)
         try:
             return state, sorted((await describe_configs(cluster, [topic]))[topic])
         except AuthorizationFailed:
             return state, None
 
     return Overview(_description_screen, _description_json).show_cluster(target, fetch, **view)
+
+
+async def _fetch(cluster: Cluster, name: str | None, copies: RemoteCopies) -> TopicsState:
+    state = await fetch_topics(cluster, name, copies)
+    if name is None:
+        return state
+    return state._replace(kept_bytes=(await fetch_default_week(cluster, [name])).kept_bytes.get(name))
+
+
+def _retention_note(state: TopicsState) -> Screen:
+    return (
+        [] if state.kept_bytes is None else ["", *wrap_paragraph(describe_default_week(state.kept_bytes), "")]
+    )
 
 
 def _description_screen(description: _Description) -> Screen:
@@ -73,21 +87,26 @@ def _description_screen(description: _Description) -> Screen:
         for entry in entries
         if not entry.is_default or entry.name in _ALWAYS_SHOWN
     ]
-    return [*_partitions_table(state), "", table(("SETTING", "VALUE", "SOURCE"), rows)]
+    return [
+        *_partitions_table(state),
+        "",
+        table(("SETTING", "VALUE", "SOURCE"), rows),
+        *_retention_note(state),
+    ]
 
 
 def _description_json(description: _Description) -> Any:
     state, entries = description
     [(topic, partitions)] = as_json(state).items()
     settings = entries and {entry.name: entry.value for entry in entries}
-    return {"topic": topic, "partitions": partitions, "settings": settings}
+    return {"topic": topic, "partitions": partitions, "settings": settings, "keptBytes": state.kept_bytes}
 
 
 def screen(state: TopicsState) -> Screen:
     if not state.partitions:
         command = hint_command(*create_command(state.bootstrap, "NAME"))
         return [f"There are no topics yet. To create one: {command}"]
-    return _partitions_table(state) if state.is_one else _topics_table(state)
+    return [*_partitions_table(state), *_retention_note(state)] if state.is_one else _topics_table(state)
 
 
 def _topics_table(state: TopicsState) -> Screen:

@@ -14,14 +14,14 @@ from ottla.protocol.wire.primitives import (
     put_compact_array,
     put_compact_string,
     put_string,
+    put_tags,
 )
 
 _ZZ: Final = Struct(">??")
-_ZZT: Final = Struct(">??B")
 
 
 class DescribeConfigsRequest(Message):
-    FIELDS: ClassVar = ("resources", "include_synonyms", "include_documentation")
+    FIELDS: ClassVar = ("resources", "include_synonyms", "include_documentation", "include_retention_rule")
     __slots__ = FIELDS
 
     KEY: ClassVar = 32
@@ -30,6 +30,7 @@ class DescribeConfigsRequest(Message):
     resources: list[DescribeConfigsResource]
     include_synonyms: bool
     include_documentation: bool  # 3+
+    include_retention_rule: bool  # 4+
 
     def __init__(
         self,
@@ -37,10 +38,12 @@ class DescribeConfigsRequest(Message):
         resources: list[DescribeConfigsResource] | Unset = UNSET,
         include_synonyms: bool = False,
         include_documentation: bool = False,
+        include_retention_rule: bool = False,
     ) -> None:
         self.resources = [] if resources is UNSET else resources
         self.include_synonyms = include_synonyms
         self.include_documentation = include_documentation
+        self.include_retention_rule = include_retention_rule
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -53,15 +56,22 @@ class DescribeConfigsRequest(Message):
             ]
         else:
             it.resources = [DescribeConfigsResource.read(source, version) for _ in range(source.array(4))]
-        if version >= 4:
-            it.include_synonyms, it.include_documentation, tags = source.unpack(_ZZT)
-            if tags:
-                source.skip_more_tags()
-        elif version >= 3:
+        if version >= 3:
             it.include_synonyms, it.include_documentation = source.unpack(_ZZ)
         else:
             it.include_documentation = False
             it.include_synonyms = source.boolean()
+        it.include_retention_rule = False
+        if version >= 4:
+            tags = source.unsigned_varint()
+            if tags:
+                for _ in range(tags):
+                    tag, end = source.next_tag()
+                    if tag == 10000:
+                        it.include_retention_rule = source.boolean()
+                    else:
+                        source.at = end
+                    source.end_tag(end)
         return it
 
     def write(self, out: bytearray, version: int) -> None:
@@ -75,14 +85,22 @@ class DescribeConfigsRequest(Message):
             out += pack_int32(len(self.resources))
             for describe_configs_resource in self.resources:
                 describe_configs_resource.write(out, version)
-        if version >= 4:
-            out += _ZZT.pack(self.include_synonyms, self.include_documentation, 0)
-        elif version >= 3:
+        if version >= 3:
             out += _ZZ.pack(self.include_synonyms, self.include_documentation)
         else:
             if self.include_documentation:
                 raise cannot_carry("includeDocumentation", version)
             out += pack_bool(self.include_synonyms)
+        if version >= 4:
+            tags = []
+            if self.include_retention_rule:
+                field = bytearray()
+                field += pack_bool(self.include_retention_rule)
+                tags.append((10000, field))
+            if tags:
+                put_tags(out, tags)
+            else:
+                out.append(0)
 
 
 class DescribeConfigsResource(Message):

@@ -9,6 +9,7 @@ from typing import ClassVar, Final, Self
 from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
+    pack_bool,
     pack_int16,
     pack_int32,
     pack_int8,
@@ -17,6 +18,7 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
     put_nullable_string,
     put_string,
+    put_tags,
 )
 
 _BT: Final = Struct(">bB")
@@ -24,7 +26,7 @@ _ZBZ: Final = Struct(">?b?")
 
 
 class DescribeConfigsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "results", "spares_small_partitions")
     __slots__ = FIELDS
 
     KEY: ClassVar = 32
@@ -32,15 +34,18 @@ class DescribeConfigsResponse(Message):
 
     throttle_time_ms: int
     results: list[DescribeConfigsResult]
+    spares_small_partitions: bool  # 4+
 
     def __init__(
         self,
         *,
         throttle_time_ms: int = 0,
         results: list[DescribeConfigsResult] | Unset = UNSET,
+        spares_small_partitions: bool = False,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.results = [] if results is UNSET else results
+        self.spares_small_partitions = spares_small_partitions
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -50,9 +55,19 @@ class DescribeConfigsResponse(Message):
         it.throttle_time_ms = source.int32()
         if version >= 4:
             it.results = [DescribeConfigsResult.read(source, version) for _ in range(source.compact_array(7))]
-            source.skip_tags()
+            it.spares_small_partitions = False
+            tags = source.unsigned_varint()
+            if tags:
+                for _ in range(tags):
+                    tag, end = source.next_tag()
+                    if tag == 10000:
+                        it.spares_small_partitions = source.boolean()
+                    else:
+                        source.at = end
+                    source.end_tag(end)
         else:
             it.results = [DescribeConfigsResult.read(source, version) for _ in range(source.array(7))]
+            it.spares_small_partitions = False
         return it
 
     def write(self, out: bytearray, version: int) -> None:
@@ -63,7 +78,15 @@ class DescribeConfigsResponse(Message):
             put_compact_array(out, len(self.results))
             for describe_configs_result in self.results:
                 describe_configs_result.write(out, version)
-            out.append(0)
+            tags = []
+            if self.spares_small_partitions:
+                field = bytearray()
+                field += pack_bool(self.spares_small_partitions)
+                tags.append((10000, field))
+            if tags:
+                put_tags(out, tags)
+            else:
+                out.append(0)
         else:
             out += pack_int32(len(self.results))
             for describe_configs_result in self.results:

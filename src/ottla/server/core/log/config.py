@@ -38,6 +38,8 @@ class LogConfig:
     flush_ms: int = FOREVER
     retention_bytes: int = -1
     retention_ms: int = 7 * _DAY
+    is_retention_chosen: bool = True
+    """Whether the topic or its broker sets `retention.ms`. This isn't a setting: `of` derives it."""
     max_message_bytes: int = _MEBIBYTE + 12
     max_decompressed_message_bytes: int = RECORD_BYTES_MAX
     compression_type: str = "producer"
@@ -95,6 +97,15 @@ class LogConfig:
         return self.compacts and self.max_compaction_lag_ms != FOREVER
 
     @property
+    def kept_bytes(self) -> int:
+        """The log size up to which `retention.ms` deletes nothing, or -1 if it always applies.
+
+        A default week would empty a small, quiet topic without freeing any space to speak of. With
+        `compact,delete`, expiry is what the user asked for.
+        """
+        return -1 if self.is_retention_chosen or self.compacts else self.segment_bytes
+
+    @property
     def local_ms(self) -> int:
         """How long a tiered log keeps segments locally once they are copied, or -1 for no limit."""
         return self.retention_ms if self.local_retention_ms == _SAME else self.local_retention_ms
@@ -119,9 +130,9 @@ class LogConfig:
         """Parse a topic's settings, whose values must be in canonical form.
 
         Settings that don't affect the log are ignored. `internal.segment.bytes`, which Kafka uses in tests,
-        takes precedence over `segment.bytes`.
+        takes precedence over `segment.bytes`. `configs` must not include Kafka's own defaults.
         """
-        named = dict(configs)
+        named = {**configs, "is.retention.chosen": str("retention.ms" in configs)}
         if "internal.segment.bytes" in named:
             named["segment.bytes"] = named["internal.segment.bytes"]
         return cls(

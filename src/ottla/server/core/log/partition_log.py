@@ -570,14 +570,17 @@ class PartitionLog(ReadableLog):
         self.on_high_watermark(high_watermark)
         self._producers.take_copy()
 
-    def delete_expired(self, now: Now, high_watermark: Offset) -> list[Deletion]:
+    def delete_expired(
+        self, now: Now, high_watermark: Offset, *, is_disk_full: bool = False
+    ) -> list[Deletion]:
         """Delete the segments that are past retention, and return what was deleted and why."""
         if self.changes.is_truncating:
             return []
 
         self._partition_dir.remove_due(now)
         deletions: list[Deletion] = []
-        for reason, breached in rules(self.config, self.log_start_offset, self.size, now.wall_ms):
+        applied = rules(self.config, self.log_start_offset, self.size, now.wall_ms, is_disk_full=is_disk_full)
+        for reason, breached in applied:
             to_delete = deletable_segments(self.segments, high_watermark, self.log_end_offset, breached)
             if to_delete:
                 self._delete(to_delete, now)

@@ -61,7 +61,7 @@ def start_after_retention(log: PartitionLog, history: History, high_watermark: i
     size += sum(part.size for part in _parts(log, history.local_spans))
 
     for part, _ in pairwise(_parts(log, history.spans.all)):
-        is_expired = has_expired(part, config.retention_ms, now_ms)
+        is_expired = size > config.kept_bytes and has_expired(part, config.retention_ms, now_ms)
         size -= part.size
         if not (config.deletes and (is_expired or 0 <= config.retention_bytes <= size)):
             break

@@ -299,6 +299,10 @@ class Partitions:
         """The paths of this broker's log directories that are low on space."""
         return self.space.low_space.get(self._broker, {})
 
+    def is_low_on_space(self, partition: Partition) -> bool:
+        """Return whether this broker's replica is in a log directory that is below its reserve."""
+        return self.space.is_low_on_space(self._broker, partition.topic_partition)
+
     def leader_throttle(self, partition: Partition) -> Throttle | None:
         """Return the throttle for followers that replicate the partition from this broker, or None."""
         replicas = partition.log.config.leader_replication_throttled_replicas

@@ -138,7 +138,10 @@ class Upkeep:
 
         log = partition.log
         log.release_indexes()
-        for deletion in log.delete_expired(self._clock.now(), partition.high_watermark):
+        is_disk_full = self._partitions.is_low_on_space(partition)
+        for deletion in log.delete_expired(
+            self._clock.now(), partition.high_watermark, is_disk_full=is_disk_full
+        ):
             _log.info(
                 "[UnifiedLog partition=%s, dir=%s] Deleting segments due to %s: %s",
                 partition.topic_partition,

@@ -24,7 +24,7 @@ class ConfigsPublisher:
         self._configs = configs
         self._partitions = partitions
         self._defaults: Mapping[str, str] = {}
-        self._default_log_config = LogConfig()
+        self._default_log_config = LogConfig.of(self._defaults)
         """The configuration for topics that have no overrides."""
         self._image: MetadataImage | None = None
         configs.follow(self._changed)

@@ -2,7 +2,10 @@
 
 from typing import Any
 
+import pytest
+
 from ottla.protocol.ids import Offset
+from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.segments.retention import Deletion, Reason
 from tests.server.core.log.a_log import FOLDER, a_batch, a_log, an_idempotent_batch, at, opened, put, values
@@ -192,3 +195,20 @@ def test_a_log_directory_is_renamed_before_deletion() -> None:
     assert path.endswith("-delete")
     assert disk.exists(f"{path}/00000000000000000000.log")
     assert not disk.exists(FOLDER)
+
+
+@pytest.mark.parametrize(("extra_bytes", "deleted"), [(0, [0, 1]), (-1, [0, 1, 2])])
+def test_an_unchosen_week_deletes_only_while_the_log_is_larger_than_a_segment(
+    extra_bytes: int, deleted: list[int]
+) -> None:
+    log = of_segments(5)
+    log.update_config(LogConfig.of({"segment.bytes": str(log.size // 5 * 3 + extra_bytes)}))
+    assert gone(log, 6 * DAY_MS) == []
+    assert gone(log, 8 * DAY_MS) == [Deletion(Reason.RETENTION_MS, deleted)]
+    assert gone(log, 800 * DAY_MS) == []
+
+
+def test_a_size_limit_applies_to_a_small_log_with_an_unchosen_week() -> None:
+    log = of_segments(5)
+    log.update_config(LogConfig.of({"retention.bytes": str(log.size // 5 * 4)}))
+    assert gone(log, 8 * DAY_MS) == [Deletion(Reason.RETENTION_BYTES, [0])]

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from enum import Enum
 from typing import Final, NamedTuple, Protocol
 
+from ottla.protocol.disk_reserve import kept_on_full_disk
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.segments.segment import Segment
 from ottla.server.core.log.segments.segments import Segments
@@ -104,12 +105,25 @@ def must_roll_to_expire(active: Segment, config: LogConfig, now_ms: int) -> bool
     return now_ms - active.in_use_since_ms > config.roll_after_ms
 
 
-def time_retention_rule(retention_ms: int, now_ms: int) -> RetentionRule:
-    """Return the rule for segments that are too old, or that compaction has emptied."""
-    return lambda segment, following: not segment.size or has_expired(segment, retention_ms, now_ms)
+def time_retention_rule(retention_ms: int, kept_bytes: int, size: int, now_ms: int) -> RetentionRule:
+    """Return the rule for segments that are too old, or that compaction has emptied.
+
+    The rule stops once the log has shrunk from `size` to `kept_bytes` or less.
+    """
+
+    def breached(segment: Segment, following: Segment | None) -> bool:
+        nonlocal size
+        if size <= kept_bytes:
+            return False
+        size -= segment.size
+        return not segment.size or has_expired(segment, retention_ms, now_ms)
+
+    return breached
 
 
-def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tuple[Reason, RetentionRule]]:
+def rules(
+    config: LogConfig, log_start: int, size: int, now_ms: int, *, is_disk_full: bool
+) -> list[tuple[Reason, RetentionRule]]:
     """Return the log's retention rules, in the order in which they are applied.
 
     A tiered log is different: its leader applies retention by advancing the log start offset (see
@@ -120,7 +134,10 @@ def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tup
         if 0 <= config.retention_bytes <= size:
             applied.append((Reason.RETENTION_BYTES, size_retention_rule(config.retention_bytes, size)))
         if config.retention_ms >= 0:
-            applied.append((Reason.RETENTION_MS, time_retention_rule(config.retention_ms, now_ms)))
+            kept_bytes = kept_on_full_disk(config.kept_bytes) if is_disk_full else config.kept_bytes
+            applied.append(
+                (Reason.RETENTION_MS, time_retention_rule(config.retention_ms, kept_bytes, size, now_ms))
+            )
     return applied
 
 

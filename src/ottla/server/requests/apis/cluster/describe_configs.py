@@ -1,6 +1,7 @@
 """DescribeConfigs (key 32): describe topic, broker, logger, group and client metrics settings.
 
 Versions: 1 to 4. Version 3 adds types and documentation, and v4 the flexible encoding.
+On request, a tagged field says whether the default week spares small partitions (`LogConfig.kept_bytes`).
 
 Errors, per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, INVALID_REQUEST.
 
@@ -32,6 +33,7 @@ from ottla.server.config.describing import (
     describe_group,
     describe_topic,
 )
+from ottla.server.config.topic_defaults import given_synonym
 from ottla.server.core.metadata.configs import permission_error
 from ottla.server.requests.configs.loggers import describe_loggers
 from ottla.server.requests.configs.node_id import check_node_id
@@ -62,7 +64,11 @@ def describe_configs(
         partial(_entry, with_synonyms=request.include_synonyms, is_documented=request.include_documentation)
     )
     results = yield from map_in_steps(lambda resource: _describe(resource, context, entry), request.resources)
-    return DescribeConfigsResponse(results=results)
+
+    is_retention_chosen = given_synonym("retention.ms", context.configs.values.given) is not None
+    return DescribeConfigsResponse(
+        results=results, spares_small_partitions=request.include_retention_rule and not is_retention_chosen
+    )
 
 
 def _documentation(type_: ConfigResourceType, key: str) -> str | None:
