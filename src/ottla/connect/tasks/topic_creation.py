@@ -10,10 +10,12 @@ from typing import Final, NamedTuple
 from ottla.client.admin import Admin
 from ottla.client.administering.topics import capped_replication_factor
 from ottla.client.connecting.cluster import Cluster, cluster_of
+from ottla.client.core.call import ANYONE, Call
 from ottla.client.dead_letters.creation import DEAD_LETTER_CONFIGS
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, setting, with_prefix
 from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.snapshot_source import SnapshotSource
 from ottla.connect.config.connector_config import Configured, SourceConfig
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.tasks.clients import admin_settings
@@ -25,6 +27,8 @@ from ottla.protocol.errors import (
     InvalidConfiguration,
     UnknownTopicOrPartition,
 )
+from ottla.protocol.wire.messages.describe_configs_request import DescribeConfigsRequest
+from ottla.protocol.wire.messages.describe_configs_response import DescribeConfigsResponse
 
 _PREFIX: Final = "topic.creation."
 _SIZES: Final = ("partitions", "replication.factor")
@@ -111,6 +115,7 @@ class TopicCreation:
         """Read the connector's creation groups. Raises ConfigException."""
         self._settings = admin_settings(configured, worker)
         self._steps = steps
+        self._configured = configured
         self._groups = creation_groups(configured) if worker.topic_creation_enable else []
         own = configured.config.offsets_storage_topic if isinstance(configured.config, SourceConfig) else None
         self._compacted = (*worker.internal_topics, own)
@@ -176,6 +181,35 @@ class TopicCreation:
                 factor = group.replication_factor or await capped_replication_factor(
                     cluster_of(admin), topic, 3
                 )
-                await admin.create_topic(
-                    topic, group.partitions, factor, configs=group.configs, exist_ok=True
-                )
+                configs = dict(group.configs)
+                if _holds_table(self._configured, topic) and await _has_unchosen_week(admin, configs):
+                    configs["retention.ms"] = "-1"  # or a new copy of the table would lack its quiet rows
+                await admin.create_topic(topic, group.partitions, factor, configs=configs, exist_ok=True)
+
+
+def _holds_table(configured: Configured, topic: str) -> bool:
+    """Return whether a topic receives a captured table's rows, as opposed to outbox events or heartbeats."""
+    connector, config, properties = configured
+    if not isinstance(connector, SnapshotSource):
+        return False
+
+    # Transformations can rename a table's topic. Next to an outbox router, we can't tell which one did.
+    classes = (properties.get(f"transforms.{alias}.type", "").strip() for alias in config.transforms)
+    if any(name.endswith("EventRouter") for name in classes):
+        return connector.table_of(topic) is not None
+    return not topic.startswith("__")
+
+
+async def _has_unchosen_week(admin: Admin, configs: Mapping[str, str]) -> bool:
+    """Return whether a new topic with these settings would expire by a week that nobody chose.
+
+    Only Ottla's brokers report whether they set a retention time. Asking them doesn't need any permission.
+    """
+    if "retention.ms" in configs or "compact" in configs.get("cleanup.policy", ""):
+        return False
+
+    def read(response: DescribeConfigsResponse) -> bool:
+        return response.spares_small_partitions
+
+    request = DescribeConfigsRequest(resources=[], include_retention_rule=True)
+    return await cluster_of(admin).call(Call("describeConfigs", ANYONE, request, read))
