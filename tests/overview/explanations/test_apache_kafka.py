@@ -49,3 +49,19 @@ def test_groups_transactions_and_replicas_are_explained_on_apache_kafka(
             producer.abort_transaction()
         nodes[2].kill()
         wait_until(lambda: "at-min-isr+broker-fenced" in causes("topic", "orders"), timeout_s=60)
+
+
+def test_the_commands_do_not_claim_that_apache_kafka_spares_small_partitions(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with apache_cluster(tmp_path, brokers=1) as nodes:
+        bootstrap = nodes[1].bootstrap
+        with Admin(bootstrap_servers=bootstrap) as admin, Producer(bootstrap_servers=bootstrap) as producer:
+            admin.create_topic("orders", partitions=1, replication_factor=1, configs={"retention.ms": -1})
+            producer.send("orders", b"old", timestamp_ms=wall_ms() - 30 * 86_400_000)
+
+        change = ["topics", "alter-config", "orders", "--unset", "retention.ms", "--yes", "--json", bootstrap]
+        assert run(change) == 0
+        assert json.loads(capsys.readouterr().out)["recordsDeleted"] == 1
+        assert run(["topics", "describe", "orders", "--json", bootstrap]) == 0
+        assert json.loads(capsys.readouterr().out)["keptBytes"] is None
