@@ -10,12 +10,15 @@ from ottla.cli.commands.groups.changes import delete_abandoned
 from ottla.cli.main import run
 from ottla.cli.targets.addresses import resolve_target
 from ottla.cli.workflows.confirmation import Confirmation
+from ottla.client import Topic
 from ottla.client.admin import Admin
 from ottla.client.administering.groups import alter_offsets
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.topics import create_topic
 from ottla.overview.abandoned_groups import delete_abandoned_groups, find_abandoned_groups
 from ottla.overview.groups import fetch_groups
+from ottla.sim.streams.process import SimProcess
+from ottla.streams import App
 from ottla.streams.topology.offset_metadata import OffsetMetadata
 from ottla.testing import broker
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
@@ -75,6 +78,22 @@ def test_the_groups_of_connectors_and_streams_applications_are_kept() -> None:
                 await admin.alter_group_offsets(group, {ORDERS: CommittedOffset(0, metadata=metadata)})
         await pass_days(cluster, 8)
         assert await find_abandoned_groups(cluster.client) == ({}, list(commits))
+
+    in_a_cluster(check, _SETTINGS)
+
+
+def test_the_group_of_a_stateless_streams_application_is_kept() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        await cluster.client.call(create_topic("copies", 1, 3))
+        await cluster.produce(1)
+        app = App("copy", **cluster.members.settings("application"))
+        app.stream(Topic(ORDERS.topic, value=str)).to(Topic("copies", value=str))
+        process = SimProcess(cluster.world, "application", app.topology, app.settings, cluster.world.wall_s)
+        await asyncio.sleep(10)
+        await process.stop()
+        await asyncio.sleep(60)  # for its session to end
+        await pass_days(cluster, 8)
+        assert await find_abandoned_groups(cluster.client) == ({}, ["copy"])
 
     in_a_cluster(check, _SETTINGS)
 
