@@ -20,12 +20,26 @@ def test_a_worker_without_a_file_writes_the_format_of_the_client():
     assert written() == written("--override=offset.flush.interval.ms=5") == [b"A-1", b"007"]
 
 
-def test_the_production_worker_writes_the_format_of_the_client(tmp_path):
+@pytest.fixture
+def production_file(tmp_path):
     lines = (ROOT / "deploy/docker/secure-cluster/connect.properties").read_text().splitlines(keepends=True)
     (file := tmp_path / "connect.properties").write_text(
         "".join(line for line in lines if "converter" in line)
     )
-    assert written(str(file)) == [b"A-1", b"007"]
+    return str(file)
+
+
+def test_the_production_worker_writes_the_format_of_the_client(production_file):
+    assert written(production_file) == [b"A-1", b"007"]
+
+
+def test_an_override_may_name_the_plain_converter():
+    assert written("--override=key.converter=PlainConverter") == [b"A-1", b"007"]
+    overrides = (
+        "--override=key.converter=ottla.connect.PlainConverter",
+        "--override=value.converter=JsonConverter",
+    )
+    assert written(*overrides) == [b"A-1", b'"MDA3"']
 
 
 @pytest.mark.parametrize(
@@ -37,8 +51,9 @@ def test_the_production_worker_writes_the_format_of_the_client(tmp_path):
         ("header.converter=StringConverter", b'"MDA3"'),
     ],
 )
-def test_overriding_any_converter_setting_keeps_the_bytes_of_json_converter(override, value):
+def test_overriding_any_converter_setting_keeps_the_bytes_of_json_converter(production_file, override, value):
     assert written(f"--override={override}") == [b'"A-1"', value]
+    assert written(production_file, f"--override={override}") == [b'"A-1"', value]
 
 
 def test_a_worker_with_a_file_has_the_defaults_of_kafka(tmp_path):

@@ -16,6 +16,7 @@ from ottla.host.standard_output import write_or_drop
 from ottla.host.windows import require_unix
 
 _FILES = "files"
+_JSON_CONVERTER = "org.apache.kafka.connect.json.JsonConverter"
 _DEFAULTS = {
     "group.id": "connect-cluster",
     "config.storage.topic": "connect-configs",
@@ -28,11 +29,10 @@ _DEFAULTS = {
     "status.storage.partitions": "1",
     "offset.flush.interval.ms": "1000",
     "allowed.paths": _FILES,
+    **PLAIN_CONVERTERS,
 }
 """Worker settings to use when no file is given. The topic names come from Kafka's
 `connect-distributed.properties`."""
-_JSON_WITHOUT_SCHEMAS = {"key.converter.schemas.enable": "false", "value.converter.schemas.enable": "false"}
-"""The converter settings to start from if the user overrides any, since those refer to Kafka's default."""
 
 
 @click.command("start")
@@ -73,10 +73,16 @@ def _properties(options: dict[str, Any]) -> dict[str, str]:
     }
     properties |= {key: text for key, text in from_options.items() if text is not None}
     overrides = dict(options["overrides"])
-    if options["file"] is None:
-        has_converter = any(key.startswith(CONVERTERS) for key in overrides)
-        properties |= _JSON_WITHOUT_SCHEMAS if has_converter else PLAIN_CONVERTERS
+    if any(key.startswith(CONVERTERS) and not _is_plain(text) for key, text in overrides.items()):
+        # Such an override was written for Kafka's converter, and would do nothing to the plain one.
+        for key in PLAIN_CONVERTERS:
+            if _is_plain(properties.get(key, "")):
+                properties |= {key: _JSON_CONVERTER, f"{key}.schemas.enable": "false"}
     return properties | overrides
+
+
+def _is_plain(class_name: str) -> bool:
+    return class_name.endswith("PlainConverter")
 
 
 def _announce(url: str) -> None:
