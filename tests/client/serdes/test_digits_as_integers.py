@@ -67,6 +67,7 @@ def test_long_reads_the_text_as_a_number_and_has_the_same_stored_format() -> Non
 
 JSON_TEXTS = [b'{"id":7}', b'{"n":77}', b'{"n": 7}', b'"123456"', b'"-12345"', b'"A-1234"', b"[12,345]"]
 JSON_TEXTS += [b'["1234"]', b"1234.567", b"1.25e+10", b"1234567\n", b" 1234567"]
+JSON_TEXTS += [b'"garcia"', b'"A-123B"', b'"bed 12"', b'"icu/07"']
 
 
 @pytest.mark.parametrize("data", [*JSON_TEXTS, b"7", b"A-1", b'"7"', b'{"id":1234}', b"123456789"])

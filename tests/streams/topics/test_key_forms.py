@@ -73,6 +73,12 @@ def test_a_side_may_have_some_keys_in_quotes(steps: Steps) -> None:
 
 
 @every_join
+def test_the_null_key_of_json_is_not_plain_text(steps: Steps) -> None:
+    with pytest.raises(TopologyError, match=STOP):
+        drive(new_app(steps), ["null", *keys(QUOTED)], keys(PLAIN))
+
+
+@every_join
 def test_a_key_that_only_starts_like_json_is_plain(steps: Steps) -> None:
     drive(new_app(steps), keys(PLAIN), keys('"bed" %d'))
     drive(new_app(steps), keys(PLAIN), keys("{%d}"))

@@ -30,7 +30,7 @@ _EXACT_INTEGER_MAX = 2**53
 _TEXT_MIN = int.from_bytes(b" " * 8)
 _ID_AS_TEXT = re.compile(
     rb"""\ *(?: -?[0-9]+ (?:\.[0-9]+)? (?:[eE][+-]?[0-9]+)?
-              | "[\w.-]*[0-9]"
+              | "[\w .:/@-]*"
               | \{\ *"\w+"\ *:.+\}
               | \[[0-9",.\ -]+\] )\s*""",
     re.VERBOSE,

@@ -40,7 +40,9 @@ class KeyForms:
         return len(self._keys) >= _SEVERAL
 
     def add(self, keys: Iterable[bytes | None]) -> None:
-        for key in filter(None, keys):
+        for key in keys:
+            if not key or key == b"null":  # JsonConverter's spelling of a missing key
+                continue
             self.forms.add(start[0] if (start := _JSON_START.match(key)) else b"")
             if len(self._keys) < _SEVERAL:
                 self._keys.add(key)
