@@ -9,6 +9,7 @@ from ottla.client import ConsumerRecord
 from ottla.connect import DATE_SCHEMA, Schema, SourceRecord, Type, decimal_schema
 from ottla.connect.config.worker_config import PLAIN_CONVERTERS
 from ottla.connect.tasks.pipeline import Pipeline, StageError
+from ottla.streams import App, Topic, TopologyTestDriver
 from tests.connect.tasks.running import Collector, Lines, configured, worker_config
 
 WORKER = worker_config(keys=PLAIN_CONVERTERS | {"header.converter": "SimpleHeaderConverter"})
@@ -38,6 +39,17 @@ def written(settings=None, **fields):
 
 def received(raw, settings=None, sink=Collector):
     return Pipeline(configured(sink(), settings), WORKER).decode(raw)
+
+
+def rewritten(raw, **new):
+    """Return the record that Streams writes after it has replaced the key or the value."""
+    source, target = (Topic(name, key=bytes | None, value=bytes) for name in ("t", "out"))
+    app = App("rewriter")
+    changed = raw._replace(**new)
+    app.stream(source).map(lambda *_: (changed.key, changed.value)).to(target)
+    driver = TopologyTestDriver(app)
+    driver.send_records([raw])
+    return driver.read_records(target)[0]
 
 
 def types_of(record):
@@ -81,7 +93,49 @@ def test_a_sink_gets_the_plain_form_whichever_converter_wrote_the_row(source, re
 @pytest.mark.parametrize("key", [b"12", b"007", b"A-1"])
 @pytest.mark.parametrize("old", [{"key": 7}, {"key": date(1980, 5, 17), "key_schema": DATE_SCHEMA}])
 def test_the_header_of_an_earlier_key_does_not_apply_to_a_new_one(old, key):
-    assert received(written(**old)._replace(key=key)).key == key.decode()
+    raw = rewritten(written(**old, value=1), key=key)
+    assert (received(raw).key, list(raw.headers)) == (key.decode(), [])
+
+
+@pytest.mark.parametrize("fields", [{"key": 7, "value": b"007"}, {"key": "null", **ANA}])
+@pytest.mark.parametrize("source", [None, JSON])
+def test_streams_forwards_the_headers_of_what_it_has_not_changed(source, fields):
+    raw = written(source, **fields)
+    assert tuple(rewritten(raw).headers) == raw.headers
+
+
+def test_a_header_reveals_nothing_about_the_key_or_the_value():
+    assert written(key=7, value=b"007").headers == written(key=8, value=b"008").headers
+
+
+@pytest.mark.parametrize("weight", ["high", "1234"])
+@pytest.mark.parametrize("reader", [None, JSON])
+def test_a_field_that_streams_has_replaced_is_not_decoded(reader, weight):
+    raw = written(JSON, **ANA)
+    replaced = rewritten(raw, value=b'{"weight":"%s","born":3789}' % weight.encode())
+    assert received(replaced, reader).value == {"weight": weight, "born": "1980-05-17"}
+
+    replaced = rewritten(raw, value=b'{"weight":"GAY=","born":1980}')
+    assert received(replaced, reader).value == {"weight": 61.5, "born": 1980}
+
+
+def test_a_row_that_streams_takes_from_a_change_event_keeps_its_types():
+    row = b'{"weight":"GAY=","born":3789}'
+    event = written(JSON, **ANA)._replace(value=b'{"op":"c","source":{},"before":null,"after":%s}' % row)
+    assert received(rewritten(event, value=row)).value == {"weight": 61.5, "born": "1980-05-17"}
+
+
+@pytest.mark.parametrize("converter", ["ByteArrayConverter", "JsonConverter", "StringConverter"])
+def test_type_headers_do_not_depend_on_the_header_converter(converter):
+    settings = {"header.converter": converter}
+    assert written(settings, key=7).headers == written(key=7).headers
+    assert received(written(key=7), settings).key == 7
+
+
+def test_a_stored_type_header_in_json_still_applies():
+    header = b'{"schema":{"type":"string"},"payload":"weight=decimal:2"}'
+    raw = written(JSON, **ANA)._replace(headers=(("__ottla.value.types", header),))
+    assert received(raw, {"header.converter": "JsonConverter"}).value["weight"] == 61.5
 
 
 def test_a_value_that_a_sink_does_not_parse_keeps_its_header():
@@ -92,13 +146,21 @@ def test_a_value_that_a_sink_does_not_parse_keeps_its_header():
 @pytest.mark.parametrize(("data", "value"), [(b'"1234"', "1234"), (b"72", 72), (b'{"a":1}', {"a": 1})])
 @pytest.mark.parametrize("old", [{"value": b"007"}, ANA])
 def test_the_header_of_an_earlier_value_does_not_change_a_new_one(old, data, value):
-    assert received(written(**old)._replace(value=data)).value == value
+    assert received(rewritten(written(**old), value=data)).value == value
 
 
 def test_a_replaced_field_only_keeps_a_type_that_it_fits():
     record = received(written(**ANA)._replace(value=b'{"weight":"1234","born":3789}'))
     assert record.value == {"weight": "1234", "born": 3789}
     assert types_of(record) == {"__ottla.value.types": "weight=decimal"}
+
+
+@pytest.mark.parametrize("source", [None, JSON])
+def test_a_field_in_another_notation_has_no_type(source):
+    row = b'{"weight":{"value":61.5,"unit":"kg"},"born":"17/05/1980"}'
+    record = received(written(source, **ANA)._replace(value=row))
+    assert record.value == {"weight": {"value": 61.5, "unit": "kg"}, "born": "17/05/1980"}
+    assert types_of(record) == {}
 
 
 def test_a_string_that_could_be_base64_or_a_number_needs_a_named_converter():

@@ -12,7 +12,6 @@ from dataclasses import asdict, dataclass, field, is_dataclass, make_dataclass
 from decimal import Decimal
 from typing import Any
 from urllib.parse import parse_qsl, unquote_to_bytes
-from zlib import crc32
 
 import fastavro
 import msgspec
@@ -192,8 +191,7 @@ def _key_by_header(line):
         return int.from_bytes(b64decode(key))
 
     header = "".join(each["value"] for each in line["headers"] if each["name"] == "__ottla.key.types")
-    text, _, checksum = header.partition("@")
-    types = dict(parse_qsl(text)) if not checksum or int(checksum, 16) == crc32(str(key).encode()) else {}
+    types = dict(parse_qsl(header))
     if isinstance(key, str) and ("" in types or key.startswith('"')):
         key = _json(key)
     if isinstance(key, dict) and "" not in types:

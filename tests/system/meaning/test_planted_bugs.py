@@ -35,8 +35,8 @@ BUGS = {
         "arrived as b'1E",
     ),
     "an outdated header still applies": (
-        "connect.tasks.type_reader:unsealed",
-        lambda text, _: text.partition("@")[0],
+        "streams.tasks.sinks:without_outdated_types",
+        lambda headers, *_: headers,
         "Streams after generated > default > no transformation > key in S3 JSON",
         "arrived as 12",
     ),

@@ -148,7 +148,7 @@ class Pipeline:
         sink = connector if isinstance(connector, Sink) else None
         self._uses_key = sink is None or _is_key_used(self._chain, sink)
         self._replaces_key = any(link.replaces_key for link in self._chain)
-        self._decode_type_header = lru_cache(64)(self._decode_header)  # most records repeat theirs
+        self._decode_type_header = lru_cache(64)(self._read_type_header)  # most records repeat theirs
         reader = partial(TypeReader, sink=sink, has_transformations=bool(self._chain))
         self._key_reader = reader(type_header.KEY_HEADER, self.key_converter)
         self._value_reader = reader(type_header.VALUE_HEADER, self.value_converter)
@@ -280,10 +280,24 @@ class Pipeline:
         schema, value = self.header_converter.deserialize(topic, data)
         return Header(key, value, schema)
 
+    def _read_type_header(self, topic: str, key: str, data: bytes | None) -> Header:
+        if data is None or data.startswith((b"{", b'"')):  # format 2 has them in `header.converter`'s JSON
+            return self._decode_header(topic, key, data)
+        return Header(key, data.decode(errors="replace"), type_header.HEADER_SCHEMA)
+
     def _encode_headers(self, topic: str, headers: Sequence[Header]) -> RawHeaders:
+        """Serialize headers. Type headers are always text, so that they mean the same to every reader."""
         serialize = self.header_converter.serialize
         try:
-            return [(header.key, serialize(topic, header.schema, header.value)) for header in headers]
+            return [
+                (
+                    header.key,
+                    header.value.encode()
+                    if header.key in _TYPE_HEADERS and isinstance(header.value, str)
+                    else serialize(topic, header.schema, header.value),
+                )
+                for header in headers
+            ]
         except BaseException as error:
             cause = _not_headers(headers) or error
             raise StageError(Stage.HEADER_CONVERTER, self.header_converter.class_name, cause) from error

@@ -11,7 +11,7 @@ from ottla.connect.api.records import Header
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.plain_converter import PlainConverter
 from ottla.connect.values.header_types import HeaderTypes
-from ottla.connect.values.type_header import RAW, unsealed
+from ottla.connect.values.type_header import RAW
 
 Headers = tuple[Header, ...]
 _BYTES: Final = Schema(Type.BYTES, optional=True)
@@ -50,7 +50,7 @@ class TypeReader:
             if name != self._name or data is None or not isinstance(text, str):
                 continue
 
-            types = self._types_in(unsealed(text, data))
+            types = self._types_in(text)
             schema, value = self._deserialize(topic, data, types.whole)
             if schema is not None:  # the value isn't parsed, so an archive of it still needs the header
                 return schema, value, headers

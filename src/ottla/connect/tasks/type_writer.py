@@ -15,13 +15,15 @@ from ottla.connect.values.type_header import (
     KEY_HEADER,
     RAW,
     VALUE_HEADER,
+    WHOLE,
     header_of,
     parse_types,
-    sealed_header,
 )
 
 Headers = tuple[Header, ...]
 _BY_CLASS: Final = {bool: "boolean", int: "int64", float: "float64", Decimal: "decimal"}
+_RAW_KEY: Final = header_of(KEY_HEADER, {WHOLE: RAW})
+_RAW_VALUE: Final = header_of(VALUE_HEADER, {WHOLE: RAW})
 
 
 class TypeWriter:
@@ -48,17 +50,17 @@ class TypeWriter:
         if value is not None and isinstance(record.value, BYTES_CLASSES):
             forms.note(record.topic, "value")
             if "value" in forms.plain:
-                return (*_without(headers, VALUE_HEADER), sealed_header(VALUE_HEADER, RAW, value))
+                return (*_without(headers, VALUE_HEADER), _RAW_VALUE)
         return tuple(map(_for_plain_value, headers)) if headers and "value" in forms.plain else headers
 
 
 def plain_key_headers(schema: Schema | None, key: object, data: bytes, headers: Headers) -> Headers:
     """Tell readers of a number that it isn't text, and readers of text that looks like JSON that it is."""
     if key_text(key) is not None:
-        own = () if is_read_as_text(data) else (sealed_header(KEY_HEADER, RAW, data),)
+        own = () if is_read_as_text(data) else (_RAW_KEY,)
     elif is_read_as_text(data):
         logical = logical_type(schema) if schema else _BY_CLASS.get(type(key), "int64")
-        own = (sealed_header(KEY_HEADER, logical, data),)
+        own = (header_of(KEY_HEADER, {WHOLE: logical}),)
     else:
         return headers
     return own + _without(headers, KEY_HEADER)

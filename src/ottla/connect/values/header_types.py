@@ -1,7 +1,7 @@
 """Applies the types in a header to a value without a schema.
 
-A header may be outdated, because Streams forwards headers along with a new key or value. So a type only
-applies to a field that still fits it. If a source has written `weight` as a decimal, and Streams has
+A header may be outdated, because applications forward headers along with a new key or value. So a type only
+applies to a field that still fits it. If a source has written `weight` as a decimal, and an application has
 replaced it with `"heavy"`, the sink gets a string without a type.
 """
 
@@ -76,10 +76,7 @@ class HeaderTypes:
         misfits = []
         for name in self._fields_to_visit(tuple(map(type, map(row.get, self._types)))):
             item = row[name]
-            classes, fits_text = self._fits[name]
-            if item.__class__ not in classes and not (
-                item.__class__ is str and fits_text and fits_text(item)
-            ):
+            if not self._fits[name].accepts(item):
                 misfits.append(name)
                 continue
 

@@ -15,6 +15,15 @@ class Fit(NamedTuple):
     """The classes whose values all fit."""
     fits_text: Callable[[str], object] | None = None
     """Tests a string, if only some strings fit."""
+    fields: frozenset[str] | None = None
+    """The fields of the one struct that fits, if other objects don't."""
+
+    def accepts(self, value: object) -> bool:
+        if value.__class__ in self.classes:
+            return True
+        if isinstance(value, str):
+            return self.fits_text is not None and bool(self.fits_text(value))
+        return isinstance(value, dict) and value.keys() == self.fields
 
 
 _NUMBERS: Final = frozenset({int, float, Decimal})
@@ -23,14 +32,15 @@ _INTEGER: Final = Fit(frozenset({int}))
 _is_base64: Final = re.compile(r"(?=(?:....)++\Z)[A-Za-z0-9+/]++={0,2}").fullmatch
 _is_number: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:E[+-][0-9]+)?").fullmatch
 _is_uuid: Final = re.compile(r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}").fullmatch
+_is_iso: Final = re.compile(r"[+-]?[0-9]{4,}-[0-9]{2}-|[0-9]{2}:[0-9]{2}|-?(?:P|infinity)").match
 _BY_FAMILY: Final = {
     **dict.fromkeys(("int8", "int16", "int32", "int64", "year"), _INTEGER),
     **dict.fromkeys(("float32", "float64"), Fit(_NUMBERS, {"NaN", "Infinity", "-Infinity"}.__contains__)),
     **dict.fromkeys(("string", "json", "bytes", "bits", "period"), _TEXT),
     **dict.fromkeys(("struct", "point"), Fit(frozenset({dict}))),
     "boolean": Fit(frozenset({bool})),
-    "decimal": Fit(_NUMBERS | {dict}, _is_number),
-    "duration": Fit(frozenset({str, dict})),
+    "decimal": Fit(_NUMBERS, _is_number, frozenset({"scale", "value"})),
+    "duration": Fit(frozenset({str}), fields=frozenset({"seconds", "nanos"})),
     "uuid": Fit(frozenset(), _is_uuid),
     "array": Fit(frozenset({list})),
     "map": Fit(frozenset({dict, list})),
@@ -41,7 +51,9 @@ def fit_of(logical: str) -> Fit:
     """Return the values that fit a type, in its encoded form or in the plain form."""
     field = meaning(logical)
     if field.unit_ns:
-        return Fit(frozenset({int, str}))
+        return Fit(frozenset({int}), _is_iso)
     if field.scale is not None:
         return Fit(_NUMBERS, _is_base64)
-    return _TEXT if field.is_temporal else _BY_FAMILY.get(field.family, Fit(frozenset()))
+    if field.is_temporal:
+        return Fit(frozenset(), _is_iso)
+    return _BY_FAMILY.get(field.family, Fit(frozenset()))

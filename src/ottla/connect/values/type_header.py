@@ -4,8 +4,7 @@ In schemaless JSON, 1772323200000 could be milliseconds or microseconds, and "12
 Base64. To remove the ambiguity, sources add a header such as `id=int32&seen=timestamp-ms` for sinks to read.
 
 A header can also say how to parse a whole key or value: that the key `7` is a number, or that the value `1e3`
-isn't one. Streams forwards headers with a new key or value, so such a header is sealed with the CRC-32 of the
-bytes that it describes, as in `=int32@6abf4a82`, and doesn't apply to any others.
+isn't one. Such a header has no field name, as in `=int32`.
 """
 
 import re
@@ -13,8 +12,8 @@ from collections.abc import Mapping
 from functools import lru_cache, partial
 from typing import Final, TypeVar
 from urllib.parse import parse_qsl, urlencode
-from zlib import crc32
 
+from ottla.client.serdes import type_headers as forwarded
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.values.debezium import ENVELOPE
@@ -26,9 +25,9 @@ Types = Mapping[str, str]
 WHOLE: Final = ""
 RAW: Final = "raw"
 """The type of a whole key or value that was written unchanged, instead of as JSON."""
-KEY_HEADER: Final = "__ottla.key.types"
-VALUE_HEADER: Final = "__ottla.value.types"
-_STRING: Final = Schema(Type.STRING)
+KEY_HEADER: Final = forwarded.KEY_HEADER
+VALUE_HEADER: Final = forwarded.VALUE_HEADER
+HEADER_SCHEMA: Final = Schema(Type.STRING)
 _CACHE_SIZE: Final = 1000
 AnyRecord = TypeVar("AnyRecord", bound=Record)
 
@@ -84,23 +83,12 @@ def header_of(name: str, types: Types) -> Header:
 
 @lru_cache(256)
 def _header_of(name: str, types: tuple[tuple[str, str], ...]) -> Header:
-    return Header(name, urlencode(types, safe=":[]"), _STRING)
+    return Header(name, urlencode(types, safe=":[]"), HEADER_SCHEMA)
 
 
 @lru_cache(256)
 def parse_types(text: str) -> Types:
     return dict(parse_qsl(text))
-
-
-def sealed_header(name: str, logical: str, data: bytes) -> Header:
-    """Return a header that gives the type of exactly this serialized key or value."""
-    return Header(name, f"={logical}@{crc32(data):08x}", _STRING)
-
-
-def unsealed(text: str, data: bytes) -> str:
-    """Return a header's text without its checksum, or an empty string if it was sealed for other data."""
-    types, _, checksum = text.partition("@")
-    return types if not checksum or checksum == f"{crc32(data):08x}" else ""
 
 
 def row_schema(schema: Schema) -> Schema:

@@ -8,6 +8,7 @@ from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serdes.invalid_data import describe_error
 from ottla.client.serdes.round_trip import ChangedData
 from ottla.client.serdes.topic_schemas import TopicSchemas
+from ottla.client.serdes.type_headers import without_outdated_types
 from ottla.protocol.murmur2 import key_hash
 from ottla.protocol.records.records import Header
 from ottla.streams.state.internal_values import internal_serializer
@@ -18,7 +19,7 @@ from ottla.streams.topology.failures import InvalidResult
 from ottla.streams.topology.graph import ChoosingSink, Partitioner, RecordHandler, Sink, Topology
 from ottla.streams.topology.ordering import ordered_topics
 from ottla.streams.topology.types import check_is_topic
-from ottla.streams.topology.work import TaskActivity
+from ottla.streams.topology.work import CacheFlush, TaskActivity, TimerCall
 
 _CONVERT_FIRST: Final = (
     ". Values must pass through an internal topic unchanged. Before this step, use `map_values` to convert "
@@ -62,7 +63,12 @@ def start_sink(
             partition_hash: int | None = partitioner(key, value)
         else:
             partition_hash = value.partition if value.__class__ is Response else None
-        add((topic, partition_hash, key_bytes, value_bytes, timestamp, current.headers))
+
+        if headers := current.headers:
+            work = current.work
+            old = (None, None) if isinstance(work, TimerCall | CacheFlush) else (work.key, work.value)
+            headers = without_outdated_types(headers, old, (key_bytes, value_bytes))
+        add((topic, partition_hash, key_bytes, value_bytes, timestamp, headers))
 
     return write
 

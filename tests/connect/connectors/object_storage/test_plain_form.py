@@ -11,7 +11,7 @@ from pyarrow import parquet
 from ottla.client import ConsumerRecord
 from ottla.connect import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
 from ottla.connect.converters.json.converter import JsonConverter
-from ottla.connect.values.type_header import KEY_HEADER, RAW, VALUE_HEADER, sealed_header
+from ottla.connect.values.type_header import KEY_HEADER, RAW, VALUE_HEADER
 from tests.connect.connectors.object_storage.test_sink import (
     FORMATS,
     PARQUET,
@@ -172,7 +172,7 @@ def test_headers_are_stored_as_they_were_written(tmp_path: Path) -> None:
 
 def payload(data: bytes) -> Any:
     """Return a record as a source writes it if its value is bytes."""
-    return record(data, value_types=sealed_header(VALUE_HEADER, RAW, data).value)
+    return record(data, value_types=f"={RAW}")
 
 
 PAYLOADS = [b"007", b"1e3", b'{"kg": 61.50}', b"\xff\x00"]
