@@ -9,7 +9,7 @@ from tests.support.paths import ROOT
 
 
 def written(*arguments):
-    """Return what a connector without converter settings writes for a text key and a value of bytes."""
+    """Return what a connector without converter settings writes for a text key and a binary value."""
     with start.command.make_context("start", list(arguments)) as context:
         worker = WorkerConfig.from_properties(start._properties(context.params))
     parts = {"key": "A-1", "value": b"007"}

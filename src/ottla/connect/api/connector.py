@@ -202,7 +202,7 @@ class SinkExtras(Connector):
 
     @property
     def forwards_bytes(self) -> bool:
-        """Whether a source's value of bytes stays bytes, even if it holds JSON or text.
+        """Whether a source's binary value stays bytes, even if it holds JSON or text.
 
         :meta private:
         """

@@ -34,7 +34,7 @@ _SCHEMAS_MAX: Final = 1000
 class PlainConverter(Converter):
     """Reads and writes the format of Ottla's producers, consumers and Streams.
 
-    A text key is written without quotes, and a value of bytes unchanged. Everything else is JSON without a
+    A text key is written without quotes, and a binary value unchanged. Everything else is JSON without a
     schema. In values, dates and times are ISO 8601, and decimals are numbers.
     """
 

@@ -25,12 +25,12 @@ class WrittenForms:
         self.inherited = self.schemaless - named
         """The parts for which the worker has chosen between those two converters."""
         self.unchosen: set[tuple[str, str]] = set()
-        """The topics and inherited parts in which a record had a text key or a value of bytes."""
+        """The topics and inherited parts in which a record had a text key or a binary value."""
         self.checked_topics: set[str] = set()
         """The topics that have passed the check since their last new entry in `unchosen`."""
 
     def note(self, topic: str, part: str) -> None:
-        """Take note of a text key or a value of bytes."""
+        """Take note of a text key or a binary value."""
         if part in self.inherited and (topic, part) not in self.unchosen:
             self.unchosen.add((topic, part))
             self.checked_topics.discard(topic)

@@ -27,7 +27,7 @@ class LocalZone:
     @cached_property
     def zone(self) -> tzinfo:
         if self.name is None:
-            # This is no DataError, because an error policy would then skip every record.
+            # A DataError would let an error policy skip every record.
             raise ConnectError(
                 f"A time without a zone must be converted. Set {self.key} to the zone of such times, for "
                 "example Europe/Madrid or UTC."

@@ -1,4 +1,4 @@
-"""Tests that a topic's keys, and its values of bytes, never change their form unless a connector says so."""
+"""Tests that a topic's keys, and its binary values, never change their form unless a connector says so."""
 
 import asyncio
 

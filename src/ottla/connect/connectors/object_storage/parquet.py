@@ -69,7 +69,7 @@ class Parquet:
         self._layouts = SchemaCache(self._layout, _CACHED_SCHEMAS_MAX)
 
     def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
-        if schema is None or schema.type is not Type.STRUCT:
+        if schema is None or schema.type is not Type.STRUCT or logical_type(schema) == "decimal":
             raise DataError(
                 "Parquet needs a struct with a schema. Write the topic with a converter that keeps schemas, "
                 "such as AvroConverter. For plain JSON, set value.converter=JsonConverter and "

@@ -1,7 +1,7 @@
 """Keeps a source from changing the form of a topic's keys just because its worker's converter has changed.
 
 `PlainConverter` writes the key A-1 where `JsonConverter` writes "A-1", so a switch would give one patient two
-keys, in different partitions. The same goes for a value of bytes and its Base64. A topic therefore gets a
+keys, in different partitions. The same goes for a binary value and its Base64. A topic therefore gets a
 mark if it is empty when `PlainConverter` is about to write to it. A connector that doesn't name its converter
 may write such keys and values only in the form that the mark, or its absence, stands for.
 
@@ -23,7 +23,7 @@ from ottla.protocol.ids import TopicPartition
 _LOG_END: Final = -1
 _FORMS: Final = {
     "key": ("text keys", '"A-1" with its quotes', "A-1"),
-    "value": ("values of bytes", "Base64", "the bytes unchanged"),
+    "value": ("binary values", "Base64", "the bytes unchanged"),
 }
 """What each part has two forms of, followed by JsonConverter's form and PlainConverter's."""
 _CHOICE: Final = (

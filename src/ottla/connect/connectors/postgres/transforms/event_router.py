@@ -215,7 +215,7 @@ class EventRouter(Transformation):
             ) from None
 
         if not isinstance(moment, datetime) or moment.tzinfo is None:
-            # This is no DataError, because an error policy would then skip every event.
+            # A DataError would let an error policy skip every event.
             raise ConnectError(
                 f"The column {column} has no time zone, so its instant is unknown. Remove "
                 "table.field.event.timestamp to keep the record's own timestamp. You can set it again once "
