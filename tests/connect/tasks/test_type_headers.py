@@ -5,40 +5,18 @@ from decimal import Decimal
 
 import pytest
 
-from ottla.client import ConsumerRecord
-from ottla.connect import DATE_SCHEMA, Schema, SourceRecord, Type, decimal_schema
-from ottla.connect.config.worker_config import PLAIN_CONVERTERS
-from ottla.connect.tasks.pipeline import Pipeline, StageError
+from ottla.connect import DATE_SCHEMA, Schema, Type, decimal_schema
+from ottla.connect.tasks.pipeline import StageError
 from ottla.streams import App, Topic, TopologyTestDriver
-from tests.connect.tasks.running import Collector, Lines, configured, worker_config
+from tests.connect.tasks.default_format import JSON, received, written
+from tests.connect.tasks.running import Collector
 
-WORKER = worker_config(keys=PLAIN_CONVERTERS | {"header.converter": "SimpleHeaderConverter"})
-JSON = {
-    f"{part}.{name}": text
-    for part in ("key", "value")
-    for name, text in {"converter": "JsonConverter", "converter.schemas.enable": "false"}.items()
-}
 ROW = Schema(Type.STRUCT, fields={"weight": decimal_schema(2), "born": DATE_SCHEMA})
 ANA = {"value": {"weight": Decimal("61.50"), "born": date(1980, 5, 17)}, "value_schema": ROW}
 
 
 class Exact(Collector):
     needs_exact_numbers = True
-
-
-class Keyless(Collector):
-    uses_key = False
-
-
-def written(settings=None, **fields):
-    pipeline = Pipeline(configured(Lines(), settings), WORKER)
-    encoded = pipeline.encode(SourceRecord(topic="t", **{"value": None, **fields}))
-    topic, key, value, headers, _, _ = encoded
-    return ConsumerRecord(topic, 0, 0, 0, key, value, tuple(headers))
-
-
-def received(raw, settings=None, sink=Collector):
-    return Pipeline(configured(sink(), settings), WORKER).decode(raw)
 
 
 def rewritten(raw, **new):
@@ -172,18 +150,3 @@ def test_a_string_that_could_be_base64_or_a_number_needs_a_named_converter():
     with pytest.raises(StageError, match=r"Field weight: .* value.converter=JsonConverter"):
         received(ambiguous)
     assert received(ambiguous, JSON).value["weight"] == -26588.24
-
-
-BINARY_KEY = ConsumerRecord("t", 0, 0, 0, (7).to_bytes(8), b'{"id":7}')
-
-
-@pytest.mark.parametrize("reader", [None, JSON])
-def test_a_key_that_nothing_uses_is_not_decoded(reader):
-    assert received(BINARY_KEY, reader, Keyless).key is None
-    with pytest.raises(StageError, match="KEY_CONVERTER"):
-        received(BINARY_KEY, reader)
-
-
-def test_a_transformation_of_the_user_gets_the_key():
-    settings = {"transforms": "a", "transforms.a.type": "task_plugins.upper"}
-    assert received(written(key="k", value="v"), settings, Keyless).key == "k"

@@ -21,7 +21,7 @@ from ottla.connect import (
 )
 from ottla.connect.converters import simple_header_converter
 from ottla.connect.converters.simple_header_converter import _temporal_text
-from ottla.connect.transforms import cast, flatten, insert_header
+from ottla.connect.transforms import cast, flatten, insert_header, timestamp_converter
 from ottla.connect.transforms.shared.hidden_fields import HidesFields
 from ottla.connect.transforms.shared.required_fields import RequiresFields
 from ottla.connect.values import hash_map
@@ -73,6 +73,8 @@ def without_our_safeguards(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RequiresFields, "reject_missing", reject_missing_only_from_a_schema)
     monkeypatch.setattr(cast, "_parse_boolean", lambda text: text.lower() == "true")
     monkeypatch.setattr(cast, "is_logical", lambda _: False)
+    for module in (cast, timestamp_converter):
+        monkeypatch.setattr(module, "with_converted", hash_map.hash_map_with_changes)
     for module in (flatten, simple_header_converter):
         monkeypatch.setattr(module, "field_value", partial(field_value, replaces=True))
     for module in (insert_header, simple_header_converter):

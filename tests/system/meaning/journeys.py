@@ -1,4 +1,4 @@
-"""What one record can't show: joins, the order of updates, and a topic's keys across an upgrade.
+"""What one record can't show: joins, deletes, the order of updates, and a topic's keys across an upgrade.
 
 Each journey returns its problems, as a cell of the matrix does.
 """
@@ -11,7 +11,9 @@ from itertools import combinations_with_replacement
 from ottla.connect import ConnectError
 from ottla.connect.config.worker_config import PLAIN_CONVERTERS
 from ottla.streams import App, Topic, TopologyError, TopologyTestDriver
+from ottla.testing import SourceDriver
 from tests.connect.tasks.running import Lines, Storage, line, runner, running, until
+from tests.system.connectors.test_postgres import drop_slots
 from tests.system.meaning.facts import PATIENT
 from tests.system.meaning.feeds import source_class
 from tests.system.meaning.writers import WRITERS
@@ -61,6 +63,30 @@ def _count_matches(row, event):
     return len(matches)
 
 
+def captured_delete(world):
+    """Capture a row and its delete, unwrap both, and apply them to a table in Streams."""
+    database = world.postgres.database()
+    database.execute("create table stays (id text primary key, bed int); insert into stays values ('007', 7)")
+    settings = database.capture_keys() | {
+        "topic.prefix": "db",
+        "slot.name": database.name,
+        "table.include.list": "public.stays",
+        "transforms": "row",
+        "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState",
+    }
+    with SourceDriver("PostgresConnector", settings, timeout_ms=60_000) as source:
+        records = source.read_records(1)
+        database.execute("delete from stays")
+        records += source.read_records(1)
+    drop_slots(database)
+
+    app = App("stays")
+    table = app.table(Topic("db.public.stays", key=str, value=bytes), name="stays")
+    driver = TopologyTestDriver(app)
+    driver.send_records(records)
+    return [f"the deleted row is still in the table as {row}" for row in dict(driver.query(table)).values()]
+
+
 def polled_copy(world):
     """Poll two versions of each row into three partitions, and apply those in the worst order."""
     database = world.postgres.database()
@@ -105,4 +131,9 @@ def _run(world, source, count, worker):
     asyncio.run(run())
 
 
-JOURNEYS = {"joins": joins, "polled copy": polled_copy, "upgrade": upgrade}
+JOURNEYS = {
+    "joins": joins,
+    "captured delete": captured_delete,
+    "polled copy": polled_copy,
+    "upgrade": upgrade,
+}

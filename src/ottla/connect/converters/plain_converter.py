@@ -62,7 +62,9 @@ class PlainConverter(Converter):
         try:
             if self._is_for_keys and (text := key_text(value)) is not None:
                 return text.encode()
-            return write_json((write_schemaless if schema is None else self._writers.get(schema))(value))
+            tree = (write_schemaless if schema is None else self._writers.get(schema))(value)
+            # JsonConverter's `null` would neither delete a row from a table nor from a compacted topic.
+            return None if tree is None and not self._is_for_keys else write_json(tree)
         except RecursionError:
             raise DataError(TOO_DEEP) from None
         except UnicodeEncodeError:

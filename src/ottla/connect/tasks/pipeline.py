@@ -205,15 +205,17 @@ class Pipeline:
         headers = self._decode_headers(topic, raw_headers) if raw_headers else ()
 
         try:
-            # A tombstone has no value, so its new key can only come from its old one.
-            if not self._uses_key and not (self._replaces_key and raw_value is None):
+            if not (self._uses_key or self._replaces_key):
                 key_schema = key = None
             elif headers:
                 key_schema, key, headers = self._key_reader.read(topic, raw_key, headers)
             else:
                 key_schema, key = self.key_converter.deserialize(topic, raw_key)
         except BaseException as error:
-            raise StageError(Stage.KEY_CONVERTER, self.key_converter.class_name, error) from error
+            if self._uses_key or raw_value is None or not isinstance(error, DataError):
+                raise StageError(Stage.KEY_CONVERTER, self.key_converter.class_name, error) from error
+            # Only a delete needs the key that is being replaced, and then the transformation rejects it.
+            key_schema, key = None, raw_key
         try:
             if headers:
                 value_schema, value, headers = self._value_reader.read(topic, raw_value, headers)

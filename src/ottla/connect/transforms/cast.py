@@ -14,12 +14,11 @@ from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.simple_header_converter import format_header_value
 from ottla.connect.transforms.shared.checks import split_pair
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
-from ottla.connect.transforms.shared.structs import ReadsFields, require_map
+from ottla.connect.transforms.shared.structs import ReadsFields, require_map, with_converted
 from ottla.connect.transforms.shared.type_paths import (
     TypesByPath,
 )
 from ottla.connect.transforms.shared.typed_field import TypedField
-from ottla.connect.values.hash_map import hash_map_with_changes
 from ottla.connect.values.invalid_value import InvalidValue, type_name
 from ottla.connect.values.logical_types import is_logical, meaning
 from ottla.connect.values.numbers import BITS, FLOATS, fits, parse_decimal, to_float
@@ -102,7 +101,7 @@ class Cast(KeyOrValue, ReadsFields):
                 for name in self._casts
                 if name is not None
             }
-            return None, hash_map_with_changes(entries, changes)
+            return None, with_converted(entries, changes)
 
         fields = self.fields_of(schema, value, _PURPOSE)
         for name in self._casts:

@@ -12,10 +12,9 @@ from ottla.connect.api.records import Record
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
 from ottla.connect.transforms.shared.date_parser import DateParser
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
-from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
+from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct, with_converted
 from ottla.connect.transforms.shared.type_paths import Path, TypesByPath
 from ottla.connect.transforms.shared.typed_field import TypedField
-from ottla.connect.values.hash_map import hash_map_with_changes
 from ottla.connect.values.invalid_value import InvalidValue, type_name
 from ottla.connect.values.logical_types import logical_type, meaning
 from ottla.connect.values.schema_cache import SchemaCache
@@ -109,7 +108,7 @@ class TimestampConverter(KeyOrValue, ReadsFields):
             if schema is None:
                 entries = require_map(value, _PURPOSE)
                 field = TypedField.of(entries.get(self.field), None, header_type)
-                return hash_map_with_changes(entries, {self.field: self._convert(field)})
+                return with_converted(entries, {self.field: self._convert(field)})
             fields = self.fields_of(schema, value, _PURPOSE)
             if self.field in schema.fields:
                 fields[self.field] = self._convert(

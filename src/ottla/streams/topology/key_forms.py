@@ -19,8 +19,9 @@ _SEVERAL: Final = 3
 _NAMES: Final = {b"": "plain text", b'"': "in JSON's quotes"}
 _MISMATCH: Final = (
     "The join can't match any key: {one} are {one_forms}, but {other} are {other_forms}. If a connector "
-    "writes text keys in quotes, give it key.converter=ottla.connect.PlainConverter and a new topic. Or "
-    "convert one side's keys with `with_key().select_key(…)`: `json.loads` removes the quotes, or parses the "
+    "writes text keys in quotes, give it key.converter=ottla.connect.PlainConverter and a new topic. If "
+    "the key is a decimal or a date, which stays encoded, give it Cast$Key to a string and a new topic. Or "
+    "convert other keys with `with_key().select_key(…)`: `json.loads` removes the quotes, or parses the "
     "object. Then reset the application, so that it joins the earlier records."
 )
 

@@ -1,11 +1,12 @@
 """Helpers for reading fields from structs and schemaless maps, and for building modified schemas."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.transformation import Transformation
+from ottla.connect.values.hash_map import hash_map_with_changes
 from ottla.connect.values.invalid_value import type_name
 from ottla.connect.values.nulls import field_value
 from ottla.connect.values.python_types import as_dict
@@ -70,3 +71,8 @@ def _advice(value: object) -> str:
     if value is None:
         return "To let tombstones pass, use the predicate RecordIsTombstone with negate=true."
     return _ADVICE
+
+
+def with_converted(entries: Mapping[Any, Any], converted: Mapping[str, Any]) -> dict[Any, Any]:
+    """Return a map with new values for some fields. An absent field stays so, since null would erase it."""
+    return hash_map_with_changes(entries, {name: item for name, item in converted.items() if name in entries})
