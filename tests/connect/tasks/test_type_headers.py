@@ -150,3 +150,13 @@ def test_a_string_that_could_be_base64_or_a_number_needs_a_named_converter():
     with pytest.raises(StageError, match=r"Field weight: .* value.converter=JsonConverter"):
         received(ambiguous)
     assert received(ambiguous, JSON).value["weight"] == -26588.24
+
+
+def test_a_decimal_key_whose_base64_has_only_digits_is_read():
+    raw = written(key=Decimal("-5700.60"), key_schema=decimal_schema(2))
+    assert (raw.key, received(raw).key) == (b'"9000"', -5700.6)
+
+
+def test_a_number_that_streams_has_replaced_is_no_longer_rounded_to_32_bits():
+    raw = written(value={"dose": 1.5})._replace(headers=(("__ottla.value.types", b"dose=float32"),))
+    assert not rewritten(raw, value=b'{"dose":1234567.89}').headers

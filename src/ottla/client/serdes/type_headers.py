@@ -16,7 +16,9 @@ from ottla.protocol.records.records import Header
 
 KEY_HEADER: Final = "__ottla.key.types"
 VALUE_HEADER: Final = "__ottla.value.types"
-_is_encoded: Final = re.compile(rb"(?:date|[a-z]+-[mun]s|decimal:-?[0-9]+|bytes|bits)(?:\[\])*").fullmatch
+_is_encoded: Final = re.compile(
+    rb"(?:date|[a-z]+-[mun]s|decimal:-?[0-9]+|bytes|bits|float32)(?:\[\])*"
+).fullmatch
 Parts = tuple[bytes | None, bytes | None]
 """A record's key and value."""
 
@@ -53,7 +55,7 @@ def _still_true(text: bytes, old: bytes | None, new: bytes | None) -> bytes:
 
 @lru_cache(256)
 def _encoded_fields(text: bytes) -> dict[bytes, str]:
-    """Return the entries whose type makes a sink decode a field, each with the name of that field."""
+    """Return the entries whose type makes a sink decode or round a field, each with its field's name."""
     entries = {entry: entry.partition(b"=") for entry in text.split(b"&")}
     return {
         entry: unquote_plus(name.decode(errors="replace"))

@@ -40,7 +40,7 @@ class TypeReader:
             name,
             spells=only_reader is None or not only_reader.applies_type_headers,
             has_exact_numbers=sink is not None and sink.needs_exact_numbers,
-            trusts_base64=self._plain is None,
+            trusts_base64=self._plain is None or self._plain.converter_type == "key",  # keys stay encoded
         )
         self._types_in: Callable[[str], HeaderTypes] = lru_cache(64)(new_types)
 
