@@ -277,16 +277,13 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 group = self._unproven
                 for data, framing_error in messages:
                     try:
-                        message, error = await self._store(data, framing_error)
+                        message, error = await self._store(data, framing_error, connection.peer)
                     except BaseException:
                         _log.error(_NOT_STORED, self._name, connection.peer)
                         raise
-                    own_acks = self._acknowledgements(message, error)
-                    acks += own_acks
+                    acks += self._acknowledgements(message, error)
                     if error is None:
                         group = self._feeds
-                        if not own_acks:
-                            await self._losses.add_sender(connection.peer)
                     else:
                         self._log_rejection(connection, error, wall_ms())
 
@@ -296,7 +293,9 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 with suppress(OSError):  # the sender is gone, but its later frames may still be buffered
                     await connection.send(_response(frame, acks, len(messages)))
 
-    async def _store(self, data: bytes, error: Hl7Error | None) -> tuple[Message, Hl7Error | None]:
+    async def _store(
+        self, data: bytes, error: Hl7Error | None, sender: str
+    ) -> tuple[Message, Hl7Error | None]:
         """Write a message to Kafka, or to the dead-letter queue if it is invalid.
 
         Returns the message and, if it was rejected, the reason. If the message can't be parsed, only its
@@ -315,6 +314,9 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             else:
                 async with self._reading_large:  # one at a time: the JSON can be 100 times larger
                     message, record = await asyncio.to_thread(self._read, data)
+            if not codes_for(message, self.ack_mode, is_accepted=True):
+                await self._losses.add_sender(sender)  # before the write, which may stop the task
+
             is_written = False
             if not is_link_message(message):
                 is_written = await self._write_once(record, digest_of(data))
@@ -322,7 +324,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 await asyncio.sleep(0)  # a flood of messages that skip Kafka must not starve other senders
         except Hl7Error as parse_error:
             # Drop the traceback, to avoid a reference cycle that retains `data`.
-            return await self._store(data, parse_error.with_traceback(None))
+            return await self._store(data, parse_error.with_traceback(None), sender)
         except DataError as rejection:
             return message, Hl7Error(str(rejection))
         return message, None

@@ -68,11 +68,24 @@ class PlainTopics:
 
     def check(self, topic: str) -> None:
         """Raise ConnectError if the records encoded for a prepared topic would change its form."""
-        for part, texts in _FORMS.items():
-            is_changed = (part in self._marked.get(topic, ())) != (part in self._forms.plain)
-            if is_changed and (topic, part) in self._forms.unchosen:
-                raise ConnectError(_CHOICE.format(*texts, topic=topic, part=part))
+        for part in _FORMS:
+            if (topic, part) in self._forms.unchosen:
+                self._check_part(topic, part)
         self._forms.checked_topics.add(topic)
+
+    async def check_text_keys(self, topic: str) -> None:
+        """Raise ConnectError now if a text key would change the form of an existing topic later."""
+        if "key" not in self._forms.inherited:
+            return
+
+        view = await self._steps.call_kafka(f"the topic {topic}", partial(self._cluster.refresh, [topic]))
+        if view.partitions_of(topic):
+            await self.prepare(topic)
+            self._check_part(topic, "key")
+
+    def _check_part(self, topic: str, part: str) -> None:
+        if (part in self._marked.get(topic, ())) != (part in self._forms.plain):
+            raise ConnectError(_CHOICE.format(*_FORMS[part], topic=topic, part=part))
 
     async def _load(self, topic: str) -> set[str]:
         with self._steps.step(f"the format of topic {topic}"):

@@ -53,7 +53,7 @@ The cap ensures that recovery is detected within `task.stuck.timeout.ms`.
 
 @runtime_checkable
 class _SingleTopicSource(Protocol):
-    """A source that sends all of its records to one topic, before any transformations."""
+    """A source that sends all of its records to one topic with text keys, before any transformations."""
 
     @property
     def only_topic(self) -> str: ...
@@ -196,6 +196,10 @@ class SourceRunner(BaseRunner, ReplayTarget):
         if self._dead_letters.topic and (self._needs_drain or not self._dead_letters.is_default):
             await self._topics.ensure_topic(self._dead_letters.topic)
 
+        plain_topics = PlainTopics(self._pipeline.forms, self._storage, cluster_of(producer), self._steps)
+        if self._needs_drain and isinstance(self._source, _SingleTopicSource):
+            await plain_topics.check_text_keys(self._source.only_topic)  # a later stop would lose a record
+
         is_strict = self._configured.config.errors_tolerance != "all"
         parts = Parts(
             producer=producer,
@@ -204,7 +208,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             failed_records=self._failed_records,
             dead_letters=self._dead_letters,
             topics=self._topics,
-            plain_topics=PlainTopics(self._pipeline.forms, self._storage, cluster_of(producer), self._steps),
+            plain_topics=plain_topics,
             # With transactions, halting is unnecessary, because the transaction aborts instead. With a source
             # that drains, halting would lose the later records.
             halts_at_refusal=is_strict and not self.is_exactly_once and not self._needs_drain,
