@@ -12,7 +12,7 @@ from typing import Any
 Checksum = Callable[[Any], int]
 
 
-def _load() -> Checksum:
+def _load() -> Callable[..., int]:
     package = PathFinder.find_spec("crc32c")
     places = package.submodule_search_locations if package is not None else None
     extension = PathFinder.find_spec("crc32c._crc32c", places) if places is not None else None
@@ -23,9 +23,12 @@ def _load() -> Checksum:
 
     module = module_from_spec(extension)
     extension.loader.exec_module(module)
-    loaded: Checksum = module.crc32c
+    loaded: Callable[..., int] = module.crc32c
     return loaded
 
 
-crc32c = _load()
+extend_crc32c: Callable[[Any, int], int]
+"""Returns the checksum of a longer sequence, given its next buffer and the checksum so far."""
+crc32c: Checksum
 """Returns the checksum of a buffer as an unsigned 32-bit number."""
+crc32c = extend_crc32c = _load()

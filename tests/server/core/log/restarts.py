@@ -287,7 +287,7 @@ class History:
         return has_power
 
     def _damage_file(self) -> None:
-        """Damage or remove a file that follows from others. Like Kafka, a start misses no `.txnindex`."""
+        """Damage or remove a file that follows from others."""
         names = self.disk.list(FOLDER)
         snapshots = [n for n in names if n.endswith(SNAPSHOT) and (offset_of(n) or 0) > self.removed_to]
         if names := [*snapshots, *(name for name in names if name.endswith(("index", "checkpoint")))]:
@@ -295,7 +295,7 @@ class History:
             if name in snapshots:
                 self.lost_snapshot = max(self.lost_snapshot, offset_of(name) or 0)
             path = f"{FOLDER}/{name}"
-            if name.endswith(".txnindex") or self.random.random() < 0.5:
+            if self.random.random() < 0.5:
                 self.disk.replace(path, self.disk.read_all(path) + b"?")
             else:
                 self.disk.remove(path)

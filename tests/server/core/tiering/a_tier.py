@@ -57,7 +57,8 @@ class Store:
         for segment, end in policy.due_for_copy(log, self.history(log), log.log_end_offset, at().wall_ms)[
             :count
         ]:
-            log_file, offsets, times, *aborts = (file.read(0, file.size()) for file in segment.files)
+            files = (file for file in segment.files if file is not segment.transactions.checksum_file)
+            log_file, offsets, times, *aborts = (file.read(0, file.size()) for file in files)
             copy = RemoteSegmentMetadata(
                 partition=PARTITION,
                 id=len(self._content).to_bytes(16),

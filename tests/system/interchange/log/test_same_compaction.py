@@ -128,3 +128,21 @@ def _write(log: PartitionLog, random: Random, sequences: dict[int, int], ms: int
     put(log, build_batch(content, **more), at(ms))
     if producer > 1:
         put_marker(log, producer=producer, committed=random.random() < 0.6, now=at(ms))
+
+
+@pytest.mark.parametrize("rewrite", [("compact", 0), ("truncate", 70)], ids=["compaction", "truncation"])
+def test_kafkas_rewrites_only_invalidate_the_checksums_of_transaction_indexes(
+    tmp_path: Path, kafka: KafkaLog, rewrite: tuple[str, int]
+) -> None:
+    write_sample_log(folder := tmp_path / "orders-0").close(at())
+    assert list(folder.glob("*.txncrc"))
+    kafka.ask("now", 0)
+    kafka.open(folder, clean=True, **THEIRS)
+    kafka.ask(*rewrite)
+    expected = kafka.ask("read")
+    kafka.ask("close")
+    indexes = {path: path.read_bytes() for path in folder.glob("*.txnindex")}
+
+    assert read(load_log(folder, clean=True, **OURS)) == expected
+    assert {path: path.read_bytes() for path in folder.glob("*.txnindex")} == indexes
+    assert {path.stem for path in folder.glob("*.txncrc")} >= {path.stem for path in indexes}

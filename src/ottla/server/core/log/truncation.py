@@ -143,7 +143,7 @@ def file_truncator(segment: Segment) -> Callable[[Disk], None]:
     with zeros. Because not all consumers verify checksums, we replace the file with a shorter copy if any of
     the removed records were sent that way.
     """
-    log_path, *_, aborted_path = segment.paths
+    log_path, *_, aborted_path, _ = segment.paths
     size = segment.size
     aborted_size = segment.transactions.size
     is_lent = segment.lent_end > size

@@ -33,4 +33,9 @@ def failures(directories: Sequence[LogDirectory]) -> list[Family]:
         gauge(
             "ottla_log_shortened_replicas", "Logs that were missing flushed records at startup.", shortened
         ),
+        gauge(
+            "ottla_log_damaged_transaction_indexes",
+            "Transaction indexes that were damaged or lost at startup.",
+            sum(directory.damaged_transaction_indexes for directory in directories),
+        ),
     ]

@@ -46,6 +46,7 @@ from ottla.server.core.log.loading.loading import (
     TruncatedSegment,
     open_log,
 )
+from ottla.server.core.log.loading.transaction_indexes import DamagedTransactionIndex
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.disk_steps import complete
@@ -60,6 +61,10 @@ _CONSEQUENCES = {
     CLEANED_OFFSETS: "compacting each log from the start",
 }
 """What the node does if it can't read a checkpoint file."""
+_NOT_REBUILT = (
+    "and can't be rebuilt because the log is corrupt too. Until you repair this replica, read_committed "
+    "consumers that need the index get CORRUPT_MESSAGE"
+)
 
 
 class CaseClash(Exception):
@@ -106,6 +111,8 @@ class LogDirectory:
         self.missing: set[TopicPartition] = set()
         """Partitions that had records according to the checkpoint, but whose directory was missing at
         startup."""
+        self.damaged_transaction_indexes = 0
+        """The number of transaction indexes that were damaged or lost at startup."""
 
         self._high_watermarks: dict[TopicPartition, int] = {}
         self._has_new_high_watermarks = False
@@ -165,13 +172,16 @@ class LogDirectory:
                 recovery_point=recovery_points.get(partition, 0),
                 high_watermark=high_watermarks.get(partition, 0),
             )
-            self._logs[partition] = yield from _log_steps(partition, loading)
+            self._logs[partition] = yield from _log_steps(partition, loading, self._count_damage)
 
             self._logs[partition].use_workers()
             self._topic_ids[partition] = self._read_topic_id(self._logs[partition])
             if self._logs[partition].log_end_offset < recovery_points.get(partition, 0):
                 self.shortened[partition] = recovery_points[partition]
             yield  # a log that needs no recovery never yields by itself
+
+    def _count_damage(self) -> None:
+        self.damaged_transaction_indexes += 1
 
     def _read_topic_id(self, log: PartitionLog) -> Uuid | None:
         """Read a log's topic id, or return None if creating the log was interrupted.
@@ -515,7 +525,9 @@ class LogDirectory:
 
 
 def _log_steps(
-    partition: TopicPartition, loading: Generator[LoadingStep | None, None, PartitionLog]
+    partition: TopicPartition,
+    loading: Generator[LoadingStep | None, None, PartitionLog],
+    on_damaged_index: Callable[[], None],
 ) -> Generator[None, None, PartitionLog]:
     """Run the steps that open a log, and report what they find using Kafka's messages."""
     while True:
@@ -546,6 +558,16 @@ def _log_steps(
                     " recovering segment and rebuilding index files...",
                     partition,
                     base_offset,
+                )
+            case DamagedTransactionIndex(base_offset, is_rebuilt):
+                on_damaged_index()
+                _log.log(
+                    logging.WARNING if is_rebuilt else logging.ERROR,
+                    "[LogLoader partition=%s] The transaction index of segment %d was damaged or lost, %s. "
+                    "Check the disk.",
+                    partition,
+                    base_offset,
+                    "and has been rebuilt from the log" if is_rebuilt else _NOT_REBUILT,
                 )
             case RebuiltEpochs(damage):
                 _log.warning(

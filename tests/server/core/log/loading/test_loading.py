@@ -15,6 +15,7 @@ from ottla.server.core.log.loading.loading import (
     TruncatedSegment,
     open_log,
 )
+from ottla.server.core.log.loading.transaction_indexes import DamagedTransactionIndex
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producers.entry import BATCHES_KEPT
 from tests.server.core.log.a_log import (
@@ -256,11 +257,8 @@ def test_missing_and_corrupt_indexes_are_rebuilt_even_after_a_clean_shutdown() -
     aborted = next(path for path in disk.files if path.endswith(".txnindex"))
     disk.files[aborted] += b"half"
     again, facts = opened(disk, clean=True, **SMALL)
-    assert [fact.base_offset for fact in facts if isinstance(fact, RebuiltIndexes)] == [
-        bases[0],
-        bases[1],
-        int(aborted[-29:-9]),
-    ]
+    assert [fact.base_offset for fact in facts if isinstance(fact, RebuiltIndexes)] == bases[:2]
+    assert DamagedTransactionIndex(int(aborted[-29:-9]), is_rebuilt=True) in facts
     assert everything(again) == before
     again.close(at())
     assert {path: data for path, data in files(disk).items() if "index" in path} == {

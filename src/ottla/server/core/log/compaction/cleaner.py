@@ -90,8 +90,8 @@ def clean(
     `on_io` is called with the size in bytes of each read and write. `room_bytes` returns the size to which
     the segment being written may grow.
 
-    On CleaningAborted, NoRoomToClean, CorruptBatch, InvalidRecord or OSError, the partly written segment is
-    discarded and the exception propagates.
+    On CleaningAborted, NoRoomToClean, CorruptBatch, IndexDamaged, InvalidRecord or OSError, the partly
+    written segment is discarded and the exception propagates.
     """
     return (yield from _Round(cleanable, offsets, now, on_io, room_bytes, step_sizes).run())
 
@@ -131,6 +131,12 @@ class _Round:
         )
 
     def run(self) -> Cleaning:
+        # A damaged transaction index would make this round remove committed records, or keep aborted ones.
+        for segment in self._log.segments:
+            if segment.transactions.size:
+                yield from self._when_cached([segment], segment.transactions.verify)
+                yield from self._pause(segment)
+
         yield from self._map_keys()
         end = self._offsets.latest_offset + 1
 

@@ -4,13 +4,14 @@ LOG = ".log"
 OFFSET_INDEX = ".index"
 TIME_INDEX = ".timeindex"
 TRANSACTION_INDEX = ".txnindex"
+TRANSACTION_CHECKSUM = ".txncrc"
 SNAPSHOT = ".snapshot"
 DELETED = ".deleted"
 CLEANED = ".cleaned"
 SWAP = ".swap"
 REBUILDING = ".rebuilding"
 """An empty marker file, which indicates that a segment's indexes may be incomplete."""
-SEGMENT_SUFFIXES = (LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX)
+SEGMENT_SUFFIXES = (LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, TRANSACTION_CHECKSUM)
 
 
 def file_name(offset: int, suffix: str) -> str:

@@ -22,6 +22,7 @@ from ottla.server.core.log.files.segment_files import (
     REBUILDING,
     SEGMENT_SUFFIXES,
     TIME_INDEX,
+    TRANSACTION_CHECKSUM,
     file_name,
     offset_of,
 )
@@ -29,6 +30,7 @@ from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
 from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH, LeaderEpochs
 from ottla.server.core.log.loading.leftovers import clear_leftovers
 from ottla.server.core.log.loading.recovery import recover_segment
+from ottla.server.core.log.loading.transaction_indexes import DamagedTransactionIndex, check_transaction_index
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producers.producer_log import ProducerLog
 from ottla.server.core.log.producers.snapshots import ProducerSnapshots
@@ -36,7 +38,6 @@ from ottla.server.core.log.producers.state import ProducerState
 from ottla.server.core.log.segments.partition_directory import PartitionDirectory
 from ottla.server.core.log.segments.segment import Segment
 from ottla.server.core.log.segments.segments import Segments
-from ottla.server.core.log.segments.transaction_index import IndexDamaged
 from ottla.server.core.log.truncation import truncate_durably
 from ottla.server.core.state_machine.now import Now
 
@@ -79,7 +80,14 @@ class DeletedAllSegments(NamedTuple):
     log_start_offset: int
 
 
-LoadingStep = RecoveringSegment | TruncatedSegment | RebuiltIndexes | RebuiltEpochs | DeletedAllSegments
+LoadingStep = (
+    RecoveringSegment
+    | TruncatedSegment
+    | RebuiltIndexes
+    | RebuiltEpochs
+    | DamagedTransactionIndex
+    | DeletedAllSegments
+)
 LoadingSteps = Generator[LoadingStep | None, None, PartitionLog]
 
 
@@ -166,6 +174,7 @@ class _LogLoader:
         self._snapshots.find(self._names)
         yield from self._load_epochs()
         yield from self._load_segments()
+        yield from self._check_transaction_indexes()
 
         if self._clean and len(self._segments) and not self._segments.active.is_complete():
             # The file was truncated after the shutdown, for example by an incomplete copy.
@@ -284,6 +293,16 @@ class _LogLoader:
             if segment is None:
                 segment = yield from self._rebuild_indexes(base, producers)
             self._segments.add(segment)
+
+    def _check_transaction_indexes(self) -> Generator[LoadingStep | None, None, None]:
+        """Check the segments that recovery won't read. Those without aborts cost no disk access."""
+        with_checksum = {offset_of(name) for name in self._names if name.endswith(TRANSACTION_CHECKSUM)}
+        for segment in self._segments:
+            has_aborts = segment.transactions.file is not None or segment.base_offset in with_checksum
+            if has_aborts and not self._is_unflushed(segment.base_offset):
+                yield from check_transaction_index(
+                    self._partition_dir.disk, self._segments, segment, self._producers
+                )
 
     def _is_unflushed(self, base: int) -> bool:
         return not self._clean and base >= self._recover_from
@@ -421,8 +440,4 @@ def _epoch_before(offset: int, segments: Sequence[Segment]) -> int:
 
 
 def _has_valid_indexes(segment: Segment) -> bool:
-    try:
-        segment.transactions.check()
-    except IndexDamaged:
-        return False
     return segment.index.file.size() % 8 == 0 and segment.time_index.file.size() % 12 == 0

@@ -151,7 +151,8 @@ def _change_suffix(disk: Disk, paths: Sequence[str], old: str, new: str) -> None
     """Change the suffix on all of a segment's files, starting with the log.
 
     The log and its two indexes share a single directory sync, because recovery can rebuild an index that goes
-    missing in a power cut. Recovery can't detect a missing transaction index, so that file is renamed last.
+    missing in a power cut. Recovery can't detect a missing transaction index without its checksum, so those
+    two files are renamed last, each with its own sync.
     """
     for path in paths:
         disk.rename(path + old, path + new, durable=path not in paths[:2])

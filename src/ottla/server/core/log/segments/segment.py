@@ -262,9 +262,10 @@ class Segment:
 
     @property
     def files(self) -> list[File]:
-        """The log file and its indexes, including the transaction index if it exists."""
-        aborted = self.transactions.file
-        return [self.file, self.index.file, self.time_index.file, *([aborted] if aborted is not None else [])]
+        """The log file and its indexes, including any transaction index and its newly written checksum."""
+        files = [self.file, self.index.file, self.time_index.file]
+        optional = (self.transactions.file, self.transactions.checksum_file)
+        return files + [file for file in optional if file is not None]
 
     def become_inactive(self) -> None:
         """Finish the indexes and trim all files to size, before another segment becomes active."""
@@ -272,6 +273,7 @@ class Segment:
         self.time_index.append(largest.timestamp, largest.offset)
         self.index.write()
         self.time_index.write()
+        self.transactions.write_checksum(self.size)
 
         file_size = self.file.size()
         assert file_size >= self.size, "every batch of a segment is in its file"
@@ -341,10 +343,12 @@ class Segment:
         """Reopen the files at their new paths, after `directory` or `suffix` has changed."""
         for file in self.files:
             file.close()
-        *paths, self.transactions.path = self.paths
+        *paths, self.transactions.path, checksum_path = self.paths
         self.file, self.index.file, self.time_index.file = map(self._disk.file, paths)
         if self.transactions.file is not None:
             self.transactions.file = self._disk.file(self.transactions.path)
+        if self.transactions.checksum_file is not None:
+            self.transactions.checksum_file = self._disk.file(checksum_path)
 
     # Lookups
 
@@ -457,5 +461,6 @@ class Segment:
             return False
 
         indexed = [self.index.last[0], self.time_index.last.offset]
-        indexed += [aborted.last_offset for aborted in self.aborted(next_offset)]
+        if self.transactions.is_usable:
+            indexed += [aborted.last_offset for aborted in self.aborted(next_offset)]
         return end == self.size and max(indexed) < max(next_offset, self.base_offset + 1)

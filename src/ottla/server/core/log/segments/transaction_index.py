@@ -7,6 +7,9 @@ each entry is written immediately.
 
 Entries aren't kept in memory. A reader finds its first entry by binary search in the file, which may raise
 ColdRead. Readers that are past the last abort don't read the file at all.
+
+The checksum is updated from the entries as they are appended, and not by reading the file back, so that
+damage in the meantime never gets a valid checksum. See `loading/transaction_indexes.py` for how it is used.
 """
 
 from bisect import bisect_left
@@ -15,11 +18,16 @@ from struct import Struct
 from typing import NamedTuple
 
 from ottla.host.ports import Disk, File
+from ottla.protocol.records.crc32c import extend_crc32c
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.server.core.log.files.segment_files import TRANSACTION_CHECKSUM, TRANSACTION_INDEX
+from ottla.server.core.log.segments.index_checksum import UNKNOWN_SIZE, IndexChecksum
 
 _ENTRY = Struct(">hqqqq")
 ENTRY_SIZE = _ENTRY.size
 _VERSION = 0
 _READ_BYTES = 128 * ENTRY_SIZE
+_CHECKSUM_READ_BYTES = 1024 * 1024
 
 
 class IndexDamaged(Exception):
@@ -38,7 +46,17 @@ class AbortedTransaction(NamedTuple):
 class TransactionIndex:
     """A segment's aborted transactions, in the order of their markers."""
 
-    __slots__ = ("_disk", "_offset_max", "base_offset", "file", "path", "size")
+    __slots__ = (
+        "_crc",
+        "_disk",
+        "_offset_max",
+        "base_offset",
+        "checksum_file",
+        "file",
+        "is_usable",
+        "path",
+        "size",
+    )
 
     def __init__(self, disk: Disk, path: str, base_offset: int, *, new: bool = False) -> None:
         """Open the index. `new` means that its file does not exist yet."""
@@ -50,6 +68,17 @@ class TransactionIndex:
         """The number of bytes in use, which is less than the file's length during a truncation."""
         self._offset_max: int | None = None
         """An upper bound on the markers' offsets, or None if unknown."""
+        self._crc = 0
+        """The expected checksum of the first `size` bytes. For an existing file, `check` computes it."""
+        self.checksum_file: File | None = None
+        """The checksum's file, once this object has written it."""
+        self.is_usable = True
+        """False if the index is damaged, and a corrupt batch prevented its rebuild."""
+
+    @property
+    def checksum_path(self) -> str:
+        stem, _, suffix = self.path.rpartition(TRANSACTION_INDEX)
+        return stem + TRANSACTION_CHECKSUM + suffix
 
     @property
     def entries(self) -> list[AbortedTransaction]:
@@ -57,7 +86,11 @@ class TransactionIndex:
         return list(self.entries_from(0))
 
     def entries_from(self, offset: int) -> Iterable[AbortedTransaction]:
-        """Lazily read the entries whose markers are at or after `offset`. Raises IndexDamaged."""
+        """Lazily read the entries whose markers are at or after `offset`.
+
+        Raises IndexDamaged, or CorruptBatch if the index isn't usable.
+        """
+        self._require_usable()
         if self.file is None or (self._offset_max is not None and offset > self._offset_max):
             return ()
         return read_aborted(self.file, find_position(self.file, self.size, offset), self.size)
@@ -66,25 +99,78 @@ class TransactionIndex:
         assert self._offset_max is None or aborted.last_offset > self._offset_max, "index entries ascend"
         if self.file is None:
             self.file = self._disk.open(self.path)
-        self.file.write(self.size, _ENTRY.pack(_VERSION, *aborted))
+        entry = encode_aborted(aborted)
+        self.file.write(self.size, entry)
+        self._crc = extend_crc32c(entry, self._crc)
         self.size += ENTRY_SIZE
         self._offset_max = aborted.last_offset
 
     def truncate_to(self, offset: int) -> None:
         """Drop entries with markers at or above `offset`. The caller must shorten the file to `size`."""
         if self.file is not None and (self._offset_max is None or offset <= self._offset_max):
-            self.size = find_position(self.file, self.size, offset)
+            size = find_position(self.file, self.size, offset)
+            if size < self.size:
+                # If the file is already damaged, carry the difference over, so that startup still notices.
+                kept = _read_crc(self.file, 0, size)
+                self._crc ^= kept ^ _read_crc(self.file, size, self.size, kept)
+            self.size = size
             self._offset_max = offset - 1
 
     def clear(self) -> None:
-        self.size = 0
+        self.size = self._crc = 0
+        self.is_usable = True
         self._offset_max = None
         if self.file is not None:
             self.file.truncate(0)
             assert self.file.size() == 0, "the next entry is written at the start of the file"
 
+    def replace(self, content: bytes) -> None:
+        """Replace the file atomically and durably, for use during startup."""
+        if self.file is not None:
+            self.file.close()
+        self._disk.replace(self.path, content)
+        self.file = self._disk.open(self.path)
+        self.size = len(content)
+        self._crc = extend_crc32c(content, 0)
+        self._offset_max = None
+
+    def mark_unusable(self) -> None:
+        """Make all reads fail. Appends continue, so that the replica can still follow its leader."""
+        self.is_usable = False
+        self.size -= self.size % ENTRY_SIZE
+        self._offset_max = None
+
+    def checksum(self, log_size: int) -> IndexChecksum:
+        return IndexChecksum(log_size, self.size if self.is_usable else UNKNOWN_SIZE, self._crc)
+
+    def write_checksum(self, log_size: int) -> None:
+        """Store the checksum, unless the segment has never had an index. The caller must fsync it."""
+        if self.file is None:
+            if self.is_usable:
+                return
+            self.file = self._disk.open(self.path)
+
+        content = self.checksum(log_size).encode()
+        file = self._disk.open(self.checksum_path)
+        file.write(0, content)
+        file.truncate(len(content))
+        self.checksum_file = file
+
+    def verify(self) -> None:
+        """Read the whole file again, before its content is used for a permanent change.
+
+        Raises IndexDamaged, or CorruptBatch if the index isn't usable.
+        """
+        self._require_usable()
+        if self.file is not None and _read_crc(self.file, 0, self.size) != self._crc:
+            raise IndexDamaged(f"{self.path} doesn't match its checksum. Restart the broker to rebuild it")
+
+    def _require_usable(self) -> None:
+        if not self.is_usable:
+            raise CorruptBatch(f"{self.path} is damaged, and a corrupt batch prevents its rebuild")
+
     def check(self) -> None:
-        """Run Kafka's sanity check on the entries, and raise IndexDamaged if it fails."""
+        """Compute an existing file's checksum, and run Kafka's sanity check. Raises IndexDamaged."""
         if self.file is None:
             return
         for entry in read_aborted(self.file, 0, self.size):
@@ -94,6 +180,18 @@ class TransactionIndex:
                     f"start offset {self.base_offset}"
                 )
             self._offset_max = entry.last_offset
+        self._crc = _read_crc(self.file, 0, self.size)
+
+
+def encode_aborted(aborted: AbortedTransaction) -> bytes:
+    return _ENTRY.pack(_VERSION, *aborted)
+
+
+def _read_crc(file: File, start: int, end: int, crc: int = 0) -> int:
+    """Extend `crc` with the file's bytes between two positions."""
+    for position in range(start, end, _CHECKSUM_READ_BYTES):
+        crc = extend_crc32c(file.read(position, min(_CHECKSUM_READ_BYTES, end - position)), crc)
+    return crc
 
 
 def find_position(file: File, size: int, offset: int) -> int:
