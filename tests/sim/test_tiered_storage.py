@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from random import Random
 
@@ -155,6 +156,25 @@ def test_a_corrupt_segment_does_not_replace_the_valid_one_on_a_follower() -> Non
         await asyncio.sleep(1)
         leader.disk.flip(replica_at(leader).log.segments.first.file.path, HEADER_SIZE + 100, 0)
         values += await cluster.write("later", 4)
+        await rounds(3)
+        await leader.stop()
+        assert await cluster.read() == values
+
+    in_a_tiered_cluster(check)
+
+
+def test_a_damaged_transaction_index_does_not_replace_the_valid_one_on_a_follower() -> None:
+    async def check(cluster: Tiered) -> None:
+        leader = cluster.members.brokers[0]
+        async with Producer(transactional_id="billing", **cluster.members.settings("billing")) as producer:
+            with suppress(LookupError):
+                async with producer.transaction():
+                    await producer.send(ORDERS.topic, b"aborted")
+                    await producer.flush()
+                    raise LookupError
+        await rounds(1)
+        leader.disk.flip(replica_at(leader).log.segments.first.transactions.path, 9, 0)  # in the producer id
+        values = await cluster.write("later", 6)
         await rounds(3)
         await leader.stop()
         assert await cluster.read() == values

@@ -83,6 +83,7 @@ class Uploader:
     def _describe(self, log: PartitionLog, closed: ClosedSegment) -> tuple[RemoteSegmentMetadata, Indexes]:
         self._check(log, closed)
         segment, end_offset = closed
+        segment.transactions.verify()  # the upload replaces every replica's index
         prefix = log.prefix_before(end_offset)
         indexes = Indexes(
             offset=_content(segment.index.file),
