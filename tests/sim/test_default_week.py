@@ -121,3 +121,20 @@ def test_a_full_disk_deletes_the_old_records_only_of_partitions_above_a_mebibyte
         assert log_starts(cluster) == [start] * 3
 
     in_a_cluster(check, _SETTINGS)
+
+
+@pytest.mark.parametrize(("full_followers", "start"), [(1, 0), (2, 3)])
+def test_a_follower_with_a_full_disk_loses_old_records_only_if_it_blocks_writes(
+    full_followers: int, start: int
+) -> None:
+    async def check(cluster: SmallCluster) -> None:
+        await write(cluster, 3, 600_000)
+        await pass_days(cluster, 8)
+
+        followers = [broker for broker in cluster.brokers if replica_at(broker).leader is None]
+        for broker in followers[:full_followers]:
+            broker.disk.capacity_bytes = broker.disk.used_bytes + 60_000
+        await asyncio.sleep(30)
+        assert log_starts(cluster) == [start] * 3
+
+    in_a_cluster(check, _SETTINGS)

@@ -579,7 +579,9 @@ class PartitionLog(ReadableLog):
 
         self._partition_dir.remove_due(now)
         deletions: list[Deletion] = []
-        applied = rules(self.config, self.log_start_offset, self.size, now.wall_ms, is_disk_full=is_disk_full)
+        applied = rules(
+            self.config, self.log_start_offset, lambda: self.size, now.wall_ms, is_disk_full=is_disk_full
+        )
         for reason, breached in applied:
             to_delete = deletable_segments(self.segments, high_watermark, self.log_end_offset, breached)
             if to_delete:

@@ -72,14 +72,18 @@ class DiskSpace:
 
     def check_room(self, partition: TopicPartition, leader: LeaderReplica) -> None:
         """Raise AppendRefused if the leader must reject produce requests for lack of disk space."""
-        short = sorted(broker for broker in leader.isr if self.is_low_on_space(broker, partition))
-        # Internal topics are exempt, because tiered storage must write to its own topic to free space.
-        is_exempt = partition.topic.startswith("__")
-        if short and not is_exempt and not self._can_spare_one(leader):
+        if short := self.blocking_brokers(partition, leader):
             raise AppendRefused(
                 ErrorCode.KAFKA_STORAGE_ERROR,
                 f"Brokers {short} don't have enough disk space for more records in {partition}.",
             )
+
+    def blocking_brokers(self, partition: TopicPartition, leader: LeaderReplica) -> list[int]:
+        """Return the brokers whose lack of space makes the leader reject produce requests, if it does."""
+        short = sorted(broker for broker in leader.isr if self.is_low_on_space(broker, partition))
+        # Internal topics are exempt, because tiered storage must write to its own topic to free space.
+        is_exempt = partition.topic.startswith("__")
+        return short if short and not is_exempt and not self._can_spare_one(leader) else []
 
     def _can_spare_one(self, leader: LeaderReplica) -> bool:
         fenced = [broker.id for broker in self._image().brokers.sorted() if broker.fenced]

@@ -299,9 +299,17 @@ class Partitions:
         """The paths of this broker's log directories that are low on space."""
         return self.space.low_space.get(self._broker, {})
 
-    def is_low_on_space(self, partition: Partition) -> bool:
-        """Return whether this broker's replica is in a log directory that is below its reserve."""
-        return self.space.is_low_on_space(self._broker, partition.topic_partition)
+    def must_make_room(self, partition: Partition) -> bool:
+        """Return whether this broker leads a partition that fills its disk, or lacks the room for writes.
+
+        A follower never decides this. Once it led, the intact replicas would delete what it had dropped.
+        """
+        name, leader = partition.topic_partition, partition.leader
+        if leader is None or not self.space.low_space:
+            return False
+        return self.space.is_low_on_space(self._broker, name) or bool(
+            self.space.blocking_brokers(name, leader)
+        )
 
     def leader_throttle(self, partition: Partition) -> Throttle | None:
         """Return the throttle for followers that replicate the partition from this broker, or None."""

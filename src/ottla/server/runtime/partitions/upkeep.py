@@ -138,7 +138,7 @@ class Upkeep:
 
         log = partition.log
         log.release_indexes()
-        is_disk_full = self._partitions.is_low_on_space(partition)
+        is_disk_full = self._partitions.must_make_room(partition)
         for deletion in log.delete_expired(
             self._clock.now(), partition.high_watermark, is_disk_full=is_disk_full
         ):

@@ -212,3 +212,11 @@ def test_a_size_limit_applies_to_a_small_log_with_an_unchosen_week() -> None:
     log = of_segments(5)
     log.update_config(LogConfig.of({"retention.bytes": str(log.size // 5 * 4)}))
     assert gone(log, 8 * DAY_MS) == [Deletion(Reason.RETENTION_BYTES, [0])]
+
+
+def test_an_unchosen_week_spares_what_a_size_limit_has_made_small() -> None:
+    log = of_segments(5)
+    segment_bytes = log.size // 5
+    limits = {"retention.bytes": str(2 * segment_bytes), "segment.bytes": str(3 * segment_bytes)}
+    log.update_config(LogConfig.of(limits))
+    assert gone(log, 8 * DAY_MS) == [Deletion(Reason.RETENTION_BYTES, [0, 1, 2])]

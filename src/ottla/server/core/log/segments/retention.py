@@ -1,6 +1,6 @@
 """Decides which segments to delete under a log's retention settings (`UnifiedLog`)."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from enum import Enum
 from typing import Final, NamedTuple, Protocol
 
@@ -122,23 +122,20 @@ def time_retention_rule(retention_ms: int, kept_bytes: int, size: int, now_ms: i
 
 
 def rules(
-    config: LogConfig, log_start: int, size: int, now_ms: int, *, is_disk_full: bool
-) -> list[tuple[Reason, RetentionRule]]:
-    """Return the log's retention rules, in the order in which they are applied.
+    config: LogConfig, log_start: int, size: Callable[[], int], now_ms: int, *, is_disk_full: bool
+) -> Iterator[tuple[Reason, RetentionRule]]:
+    """Yield the log's retention rules in order. Apply each one at once, so that the next sees the new size.
 
     A tiered log is different: its leader applies retention by advancing the log start offset (see
     `tiering/policy.py`).
     """
-    applied = [(Reason.LOG_START, before_start(log_start))]
+    yield Reason.LOG_START, before_start(log_start)
     if config.deletes and not config.remote_storage_enable:
-        if 0 <= config.retention_bytes <= size:
-            applied.append((Reason.RETENTION_BYTES, size_retention_rule(config.retention_bytes, size)))
+        if 0 <= config.retention_bytes <= size():
+            yield Reason.RETENTION_BYTES, size_retention_rule(config.retention_bytes, size())
         if config.retention_ms >= 0:
             kept_bytes = kept_on_full_disk(config.kept_bytes) if is_disk_full else config.kept_bytes
-            applied.append(
-                (Reason.RETENTION_MS, time_retention_rule(config.retention_ms, kept_bytes, size, now_ms))
-            )
-    return applied
+            yield Reason.RETENTION_MS, time_retention_rule(config.retention_ms, kept_bytes, size(), now_ms)
 
 
 def local_rules(config: LogConfig, size: int, now_ms: int) -> list[tuple[Reason, RetentionRule]]:
