@@ -158,12 +158,9 @@ def test_unsetting_a_setting_that_protects_records_requires_prune(operator: Oper
 @pytest.mark.parametrize(
     "setting",
     [
-        "retention.ms: 3600000",
-        "retention.ms: 604800000",
         "retention.bytes: 1000000",
         "retention.bytes: -1",
         "cleanup.policy: delete",
-        "cleanup.policy: 'compact,delete'",
         "delete.retention.ms: 1000",
         "max.compaction.lag.ms: 60000",
         "segment.bytes: 2000000",
@@ -175,6 +172,15 @@ def test_a_setting_whose_default_keeps_as_much_is_unset_without_prune(
 ) -> None:
     operator.apply(f"topics: {{a: {{config: {{{setting}}}}}}}")
     assert operator.apply("topics: {a: }").count("\n") == 3
+    assert own_settings(operator) == []
+
+
+@pytest.mark.parametrize(
+    "setting", ["retention.ms: 3600000", "retention.ms: 604800000", "cleanup.policy: 'compact,delete'"]
+)
+def test_unsetting_what_erases_records_on_time_prints_a_warning(operator: Operator, setting: str) -> None:
+    operator.apply(f"topics: {{a: {{config: {{{setting}}}}}}}")
+    assert "! Nobody has chosen a retention" in operator.apply("topics: {a: }")
     assert own_settings(operator) == []
 
 

@@ -138,7 +138,7 @@ def test_status_shows_abandoned_groups_as_one_hint_with_the_command_that_deletes
     in_a_cluster(check)
 
 
-def test_deleted_jobs_are_a_problem_until_their_group_is_abandoned() -> None:
+def test_deleted_jobs_stay_a_problem_until_the_workers_move_to_another_topic() -> None:
     async def problems(cluster: SmallCluster) -> tuple[list[str], list[str]]:
         """Return the problems that `status` and the console report."""
         explained = await explain_cluster(cluster.client)
@@ -161,6 +161,12 @@ def test_deleted_jobs_are_a_problem_until_their_group_is_abandoned() -> None:
         assert await problems(cluster) == (["records-deleted"], [in_console])
 
         await pass_days(cluster, 8)
-        assert await problems(cluster) == ([], [])
+        assert await problems(cluster) == (["records-deleted"], [in_console])
+
+        async with Producer(**cluster.members.settings("writer")) as producer:
+            await producer.send("other", b"x")
+        async with ShareConsumer("other", **cluster.members.settings("worker"), group_id="billing") as moved:
+            await moved.poll(timeout_ms=30_000)
+            assert await problems(cluster) == ([], [])
 
     in_a_cluster(check, _SETTINGS)

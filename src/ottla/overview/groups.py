@@ -127,9 +127,14 @@ class GroupProgress(NamedTuple):
 
     @property
     def has_lost_jobs(self) -> bool:
-        """Whether this is a share group that is still in use, and whose unfinished records were deleted."""
-        is_worker = self.listing.type is GroupType.SHARE and not self.is_abandoned
-        return is_worker and any(progress.deleted for progress in self.partitions.values())
+        """Whether this is a share group whose unfinished records were deleted.
+
+        A topic doesn't count if the group's members now work on other topics.
+        """
+        if self.listing.type is not GroupType.SHARE:
+            return False
+        read = {name.topic for member in self.member_details for name in member.assignment}
+        return any(at.deleted and (name.topic in read or not read) for name, at in self.partitions.items())
 
     @property
     def lag(self) -> int | None:

@@ -12,7 +12,7 @@ from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, alter_con
 from ottla.operations.apply.change import PlannedChange, difference, resource_error_context
 from ottla.operations.apply.declarations import GroupDeclaration
 from ottla.overview.brokers import validate
-from ottla.overview.default_week import fetch_default_week
+from ottla.overview.default_week import DEFAULT_WEEK_KEYS, describe_default_week, fetch_default_week
 from ottla.overview.text import Text
 from ottla.overview.topic_changes import data_loss_warnings
 from ottla.overview.topic_defaults import fetch_retention_defaults
@@ -67,12 +67,14 @@ async def config_changes(
 
     call = alter_configs(resource, new, deleted=[key for key in unset if key not in kept])
     await validate(cluster, call)
+    notices = [warning for key in warnings if key not in kept for warning in warnings[key]]
+    notices += await _default_week_warnings(cluster, resource, entries, result)
     change = PlannedChange(
         "change",
         name,
         partial(cluster.call, call),
         details=difference(old, result),
-        warnings=[warning for key in warnings if key not in kept for warning in warnings[key]],
+        warnings=notices,
     )
     return [change, *deletions]
 
@@ -91,6 +93,23 @@ async def _warnings(
         entry.name: list(data_loss_warnings(entry.name, entry.value or "", after.get(entry.name), kept_bytes))
         for entry in changed
     }
+
+
+async def _default_week_warnings(
+    cluster: Cluster, resource: ConfigResource, entries: Sequence[ConfigEntry], new: Mapping[str, str]
+) -> list[Text]:
+    """Warn if a topic that erases its records on time would start to keep them."""
+    old = own_config(entries)
+    is_changed = any(old.get(key) != new.get(key) for key in DEFAULT_WEEK_KEYS)
+    if resource.type is not ConfigResourceType.TOPIC or not is_changed:
+        return []
+
+    week = await fetch_default_week(cluster, [resource.name])
+    after = {**await fetch_retention_defaults(cluster), **new}
+    kept_bytes = week.kept_bytes_with(after, is_chosen="retention.ms" in new)
+    return (
+        [] if kept_bytes is None or resource.name in week.kept_bytes else [describe_default_week(kept_bytes)]
+    )
 
 
 async def export_groups(cluster: Cluster) -> dict[str, GroupDeclaration]:

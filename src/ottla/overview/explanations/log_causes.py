@@ -59,7 +59,7 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
             reset_command(group.listing.id, facts.bootstrap),
         )
         explanation = group_explanation(facts, "records-deleted", Severity.WARNING, answer, evidence, accept)
-        return explanation._replace(counts_for_cluster=True)
+        return explanation._replace(counts_for_cluster=group.has_lost_jobs)
 
     severity = Severity.WARNING if group.members else Severity.INFO
     answer = Text(

@@ -41,7 +41,7 @@ def explain_progress(facts: GroupFacts) -> list[Explanation]:
         return [explain_undescribed(facts)]
     if group.members is None:
         return []
-    if group.is_abandoned:
+    if group.is_abandoned and not group.has_lost_jobs:  # a week's retention only deletes jobs after a week
         return [explain_abandoned(facts)]
 
     explanations = list(group_causes(facts))

@@ -125,6 +125,7 @@ async def delete_abandoned(confirmation: Confirmation, cluster: Cluster) -> int:
         effect += [
             f"This deletes them and their offsets: {join_truncated(names, most=_NAMED_GROUPS_MAX)}.",
             "If one of them is used again, it starts according to auto.offset.reset. --json lists all names.",
+            "Check for a sink that overrides its group.id, because such a group looks like any other.",
         ]
     if found.kept:
         effect.append(
