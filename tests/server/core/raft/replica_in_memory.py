@@ -25,6 +25,7 @@ from ottla.server.core.raft.core import RaftCore
 from ottla.server.core.raft.effects import (
     Append,
     Effect,
+    PersistCatchingUp,
     PersistQuorumState,
     Respond,
     RespondFromLog,
@@ -113,8 +114,14 @@ class ReplicaInMemory:
         config: QuorumConfig | None = None,
         *,
         dynamic: bool = False,
+        is_cautious: bool = False,
     ) -> None:
-        """With `dynamic`, the voters are in the 0-0 snapshot, and kraft.version is 1."""
+        """With `dynamic`, the voters are in the 0-0 snapshot, and kraft.version is 1.
+
+        Most tests use an empty log only for brevity, so the rules of `empty_voter` need `is_cautious`.
+        """
+        self.is_cautious = is_cautious
+        self.is_catching_up = False
         self.node_id, self.voter_ids, self.dynamic = node_id, voter_ids, dynamic
         self.config = config or QuorumConfig(append_linger_ms=0)
         self.now_ms = 0
@@ -125,7 +132,10 @@ class ReplicaInMemory:
         self.core = self._core()
 
     def start(self) -> list[Effect]:
-        return self.step(Started())
+        effects = self.step(Started())
+        if not self.is_cautious:
+            self.core.replica.empty_voter = None
+        return effects
 
     def restart(self) -> list[Effect]:
         """Return the replica after a restart without data loss."""
@@ -173,6 +183,8 @@ class ReplicaInMemory:
         match effect:
             case PersistQuorumState(content):
                 self.quorum_state = content
+            case PersistCatchingUp(is_catching_up):
+                self.is_catching_up = is_catching_up
             case Append():
                 self.batches.extend(read_batches(effect.data))
             case TruncateTo(offset):
@@ -199,6 +211,7 @@ class ReplicaInMemory:
             LogView.recovered(0, end, epochs, {}),
             history,
             self.quorum_state,
+            was_catching_up=self.is_catching_up,
         )
 
 

@@ -13,6 +13,7 @@ class MemberDisk:
 
     def __init__(self) -> None:
         self.quorum_state: bytes | None = None
+        self.is_catching_up = False
         self.start_offset = 0
         self.log: Batches = []
         self.synced: tuple[int, Batches] = (0, [])

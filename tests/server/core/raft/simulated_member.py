@@ -29,6 +29,7 @@ from ottla.server.core.raft.effects import (
     HighWatermarkAdvanced,
     LoadSnapshot,
     LostLeadership,
+    PersistCatchingUp,
     PersistQuorumState,
     Respond,
     RespondFromLog,
@@ -115,6 +116,7 @@ class Member:
             LogView.recovered(disk.start_offset, disk.end_offset, disk.epoch_starts(), sizes),
             recover_voters(self._static_voters(), latest, first, disk.log),
             disk.quorum_state,
+            was_catching_up=disk.is_catching_up,
         )
         self.applied, self.values, self.high_watermark, self.leads = disk.start_offset, [], -1, None
         self.step(Started())
@@ -162,6 +164,8 @@ class Member:
             case PersistQuorumState(content):
                 disk.quorum_state = content
                 world.invariants.persisted(self.node_id, content)
+            case PersistCatchingUp(is_catching_up):
+                disk.is_catching_up = is_catching_up
             case Append():
                 must(effect.base_offset == disk.end_offset, "the log has no gaps", self.node_id)
                 disk.log.extend(read_batches(effect.data))

@@ -4,7 +4,7 @@ from typing import assert_never
 
 from ottla.host.ports import Entropy
 from ottla.protocol.errors import ErrorCode
-from ottla.server.core.raft import starting, syncing
+from ottla.server.core.raft import empty_voter, starting, syncing
 from ottla.server.core.raft.config import QuorumConfig
 from ottla.server.core.raft.connections import Connections, earliest_deadline
 from ottla.server.core.raft.effects import (
@@ -71,13 +71,17 @@ class RaftCore:
         voters: VoterHistory,
         quorum_state: bytes | None,
         committed: CommittedBatch | None = None,
+        *,
+        was_catching_up: bool = False,
     ) -> None:
         """Create the core. `log` and `voters` must already be recovered and synced.
 
         `quorum_state` is the content of the `quorum-state` file, if there is one. Raises `QuorumStateError`
         if that content is corrupt. `committed` is a batch that the quorum's log must contain.
+        `was_catching_up` is whether the `catching-up` file exists.
         """
         self._persisted = decode_quorum_state(quorum_state) if quorum_state is not None else ElectionState(0)
+        self._was_catching_up = was_catching_up
         self._deadline: int | None = None
         self.replica = Replica(
             identity=identity,
@@ -150,6 +154,7 @@ class RaftCore:
         replica = self.replica
         match event:
             case Started():
+                empty_voter.start(replica, was_catching_up=self._was_catching_up)
                 starting.start(replica, self._persisted)
             case Ticked():
                 pass
@@ -203,6 +208,7 @@ class RaftCore:
         end_due_voter_change(replica)
         serve_parked_fetches(replica)
         syncing.start_sync_if_due(replica)
+        empty_voter.finish_if_synced(replica)
 
 
 def _add_snapshot(replica: Replica, snapshot: EpochAndOffset, size: int) -> None:

@@ -1,8 +1,9 @@
 """The effects that the Raft core emits, which the runtime must apply in order.
 
-`PersistQuorumState` and `CompleteSnapshot` must reach the disk before the next effect starts, which is what
-prevents a second vote in the same epoch after a crash. `SyncLog` runs in the background, and its completion
-is reported by an `Fsynced` event. All files are in the `__cluster_metadata-0` directory.
+`PersistQuorumState`, `PersistCatchingUp` and `CompleteSnapshot` must reach the disk before the next effect
+starts, which is what prevents a second vote in the same epoch after a crash. `SyncLog` runs in the
+background, and its completion is reported by an `Fsynced` event. All files are in the `__cluster_metadata-0`
+directory.
 """
 
 from types import MappingProxyType
@@ -21,6 +22,13 @@ class PersistQuorumState(NamedTuple):
     """Replace the `quorum-state` file and sync it."""
 
     content: bytes
+
+
+@with_typed_equality
+class PersistCatchingUp(NamedTuple):
+    """Durably create or remove the `catching-up` file. See `empty_voter`."""
+
+    is_catching_up: bool
 
 
 @with_typed_equality
@@ -220,6 +228,7 @@ class ShutdownCompleted(NamedTuple):
 
 Effect = (
     PersistQuorumState
+    | PersistCatchingUp
     | Append
     | SyncLog
     | TruncateTo

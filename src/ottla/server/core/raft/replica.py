@@ -13,8 +13,10 @@ from ottla.server.core.raft.config import QuorumConfig
 from ottla.server.core.raft.connections import Connections
 from ottla.server.core.raft.effects import Effect, LeaderChanged, LogMessage, PersistQuorumState, Send
 from ottla.server.core.raft.election_state import encode_quorum_state
+from ottla.server.core.raft.empty_voter import EmptyVoter
 from ottla.server.core.raft.history_check import CommittedBatch
 from ottla.server.core.raft.log_view import LogView
+from ottla.server.core.raft.positions import EpochAndOffset
 from ottla.server.core.raft.roles.candidate import Candidate
 from ottla.server.core.raft.roles.follower import Follower
 from ottla.server.core.raft.roles.leader import Leader
@@ -142,6 +144,8 @@ class Replica:
     unconfirmed: CommittedBatch | None = None
     """This replica won't follow a leader until the leader proves that it has this batch. See
     `history_check`."""
+    empty_voter: EmptyVoter | None = None
+    """Set from startup with an empty log until this voter has caught up."""
 
     @property
     def node_id(self) -> int:
@@ -171,6 +175,16 @@ class Replica:
     @property
     def has_remote_leader(self) -> bool:
         return self.state.leader_id is not None and self.state.leader_id != self.node_id
+
+    def may_support(self, log_end: EpochAndOffset) -> bool:
+        """Return whether the rules of `empty_voter` allow a vote for a log that ends at `log_end`."""
+        empty = self.empty_voter
+        return empty is None or empty.may_support(log_end, len(self.voter_set), self.now.mono_ms)
+
+    @property
+    def may_stand(self) -> bool:
+        """Whether this replica may vote for itself."""
+        return self.may_support(self.log.end)
 
     def parked_deadline(self) -> int | None:
         """Return when the first parked fetch times out."""

@@ -8,6 +8,7 @@ from typing import assert_never
 
 from ottla.protocol.uuid import is_restored
 from ottla.protocol.wire.message import Message
+from ottla.server.core.raft import empty_voter
 from ottla.server.core.raft.control_records import (
     control_records_batch,
     kraft_version_record,
@@ -114,6 +115,7 @@ def become_leader(replica: Replica) -> None:
         leader.volatile_voters = replica.voter_set.updated(leader.local, ignoring_directory=True)
 
     transition_to(replica, leader)
+    empty_voter.mark_caught_up(replica)
     append_as_leader(
         replica,
         leader,

@@ -87,7 +87,14 @@ def build_replica(resources: Resources, meta: MetaProperties) -> QuorumReplica:
         voters = log.voters(VoterSet.static(identity.listener, config.static_voters()))
         settings = quorum_config(config.values, is_alone=voters.last.is_only_voter(identity.key))
         core = RaftCore(
-            identity, settings, platform.entropy, log.view(), voters, log.read_quorum_state(), committed.batch
+            identity,
+            settings,
+            platform.entropy,
+            log.view(),
+            voters,
+            log.read_quorum_state(),
+            committed.batch,
+            was_catching_up=log.read_catching_up(),
         )
     except QuorumStateError as damage:
         raise StorageError(

@@ -26,6 +26,7 @@ from ottla.server.core.raft.effects import (
     LoadSnapshot,
     LogMessage,
     LostLeadership,
+    PersistCatchingUp,
     PersistQuorumState,
     ProposalRefused,
     Respond,
@@ -213,6 +214,8 @@ class QuorumDriver:
         match effect:
             case PersistQuorumState(content):
                 yield from log.write_quorum_state(content)
+            case PersistCatchingUp(is_catching_up):
+                yield from log.write_catching_up(is_catching_up=is_catching_up)
             case Append():
                 self._append(effect)
             case SyncLog():

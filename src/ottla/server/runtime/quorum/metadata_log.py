@@ -1,4 +1,4 @@
-"""Manages the files in `__cluster_metadata-0`: the log, its snapshots and `quorum-state`."""
+"""Manages the files in `__cluster_metadata-0`: the log, its snapshots, `quorum-state` and `catching-up`."""
 
 from collections.abc import Callable, Iterator
 
@@ -17,6 +17,7 @@ from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.quorum.snapshot_files import SnapshotFiles
 
 _QUORUM_STATE = "quorum-state"
+_CATCHING_UP = "catching-up"
 _READ_BYTES = 1 << 20
 
 
@@ -79,6 +80,22 @@ class MetadataLog:
 
     def write_quorum_state(self, content: bytes) -> DiskSteps[None]:
         self._log.changes.run(lambda disk: disk.replace(f"{self._directory}/{_QUORUM_STATE}", content))
+        yield from self._log.changes.finished()
+
+    def read_catching_up(self) -> bool:
+        return self._disk.exists(f"{self._directory}/{_CATCHING_UP}")
+
+    def write_catching_up(self, *, is_catching_up: bool) -> DiskSteps[None]:
+        path = f"{self._directory}/{_CATCHING_UP}"
+
+        def write(disk: Disk) -> None:
+            if is_catching_up:
+                disk.replace(path, b"")
+            else:
+                disk.remove(path)
+                disk.sync_dir(self._directory)
+
+        self._log.changes.run(write)
         yield from self._log.changes.finished()
 
     def use_workers(self) -> None:

@@ -51,7 +51,7 @@ class Prospective:
             if deadline <= now_ms:
                 return NextRole.FORMER
 
-        if self.election.is_won:
+        if self.election.is_won and replica.may_stand:
             return (
                 NextRole.CANDIDATE
                 if self.yields_until_ms <= now_ms

@@ -81,7 +81,11 @@ def handle_request_failure(replica: Replica, correlation_id: int, error: ErrorCo
     if isinstance(replica.state, Follower) and replica.state.leader_id == peer:
         _handle_leader_failure(replica, replica.state, error)
 
-    if error is ErrorCode.UNSUPPORTED_VERSION and isinstance(replica.state, Prospective):
+    if (
+        error is ErrorCode.UNSUPPORTED_VERSION
+        and isinstance(replica.state, Prospective)
+        and replica.may_stand
+    ):
         # The voter does not support pre-votes, so start the election without them.
         become_candidate(replica)
     elif replica.voter_change is not None:

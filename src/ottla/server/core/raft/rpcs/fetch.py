@@ -9,10 +9,12 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.uuid import METADATA_TOPIC_ID, Uuid
 from ottla.protocol.wire.messages import fetch_request, fetch_response
+from ottla.server.core.raft import empty_voter
 from ottla.server.core.raft.effects import LogMessage, Respond, RespondFromLog
 from ottla.server.core.raft.events import RequestReceived
 from ottla.server.core.raft.leader_log import commit_as_leader
 from ottla.server.core.raft.log_view import Diverges, Matches, NeedsSnapshot, compare_position
+from ottla.server.core.raft.positions import EpochAndOffset
 from ottla.server.core.raft.replica import ParkedFetch, Replica
 from ottla.server.core.raft.roles.leader import Leader, ReplicaProgress
 from ottla.server.core.raft.rpcs.envelope import (
@@ -52,6 +54,11 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
     if _is_invalid(request, partition):
         _send_error(replica, fetch, ErrorCode.INVALID_REQUEST)
         return
+
+    # Voters fetch from each other while they search for a leader, so a new cluster learns that all its logs
+    # are empty before the first election timeout.
+    log_end = EpochAndOffset(partition.last_fetched_epoch, partition.fetch_offset)
+    empty_voter.record_log_end(replica, _replica_id(request), log_end)
 
     _serve(replica, fetch, partition, may_park=request.max_wait_ms > 0)
 

@@ -25,6 +25,7 @@ from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.uuid import METADATA_TOPIC_ID
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages import fetch_request, fetch_response
+from ottla.server.core.raft import empty_voter
 from ottla.server.core.raft.batches import BatchView, InvalidBatch, read_batches
 from ottla.server.core.raft.control_records import apply_control_records
 from ottla.server.core.raft.effects import (
@@ -188,6 +189,8 @@ def _has_valid_epoch(replica: Replica, batch: BatchView) -> bool:
 
 
 def _advance_high_watermark(replica: Replica, leader_high_watermark: int) -> None:
+    if 0 <= leader_high_watermark <= replica.log.end_offset:
+        empty_voter.mark_caught_up(replica)
     if leader_high_watermark >= 0 and replica.advance_high_watermark(
         min(leader_high_watermark, replica.log.end_offset)
     ):

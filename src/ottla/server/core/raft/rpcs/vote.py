@@ -7,7 +7,7 @@ Invariants:
 
 - A replica votes for only one candidate per epoch, and the vote is on disk before the response is sent.
 - The candidate's log must be at least as up to date as the voter's. The last epoch is compared first, and the
-  end offset breaks a tie.
+  end offset breaks a tie. A voter that may have lost its log applies a stricter rule (see `empty_voter.py`).
 - A pre-vote only asks whether the candidate could win. It isn't stored, and doesn't use up the real vote.
 
 For example, A and B have committed up to offset 100 in epoch 4, while C is at 90. When A fails, B rejects C
@@ -23,6 +23,7 @@ from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages import vote_request, vote_response
+from ottla.server.core.raft import empty_voter
 from ottla.server.core.raft.effects import LogMessage, Respond
 from ottla.server.core.raft.events import RequestReceived
 from ottla.server.core.raft.positions import EpochAndOffset
@@ -114,6 +115,8 @@ def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
     assert isinstance(response, vote_response.VoteResponse), "messages are dispatched by type"
     top_level = error_of(response.error_code)
     if top_level is ErrorCode.UNSUPPORTED_VERSION and isinstance(replica.state, Prospective):
+        if not replica.may_stand:
+            return False
         # The voter does not support pre-votes, so start the election without them.
         become_candidate(replica)
         return True
@@ -145,6 +148,9 @@ def _vote(replica: Replica, voter_id: int, request: vote_request.PartitionData) 
     in_bounds = request.last_offset_epoch <= request.replica_epoch - (0 if request.pre_vote else 1)
     if request.last_offset < 0 or request.last_offset_epoch < 0 or not in_bounds:
         return ErrorCode.INVALID_REQUEST, False
+    theirs = EpochAndOffset(request.last_offset_epoch, request.last_offset)
+    empty_voter.record_log_end(replica, request.replica_id, theirs)
+
     refused = validate_voter_only_request(replica, request.replica_id, request.replica_epoch)
     if refused is not None:
         return refused, False
@@ -156,9 +162,11 @@ def _vote(replica: Replica, voter_id: int, request: vote_request.PartitionData) 
         return ErrorCode.INVALID_VOTER_KEY, False
 
     candidate = ReplicaKey(request.replica_id, Uuid(request.replica_directory_id))
-    theirs = EpochAndOffset(request.last_offset_epoch, request.last_offset)
+    may_support = replica.may_support(theirs)
+    if not may_support:
+        empty_voter.explain_rejection(replica, theirs)
     granted = replica.state.can_grant_vote(
-        candidate, is_up_to_date=theirs >= replica.log.end, pre_vote=request.pre_vote
+        candidate, is_up_to_date=may_support and theirs >= replica.log.end, pre_vote=request.pre_vote
     )
 
     state = replica.state
@@ -176,6 +184,9 @@ def _vote(replica: Replica, voter_id: int, request: vote_request.PartitionData) 
         and not state.voted_key
     ):
         add_vote(replica, candidate)
+        if empty_voter.is_blank(theirs):
+            # This is the cluster's first election, so there are no earlier commits to catch up on.
+            empty_voter.mark_caught_up(replica)
 
     return ErrorCode.NONE, granted
 
