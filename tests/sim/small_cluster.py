@@ -76,9 +76,10 @@ def in_a_cluster(
     settings: dict[str, str] | None = None,
     controllers: int = 1,
     object_store: ObjectStore | None = None,
+    seed: int = 1,
 ) -> None:
     """Start a cluster whose nodes have the `settings`, and run `check`."""
-    world = SimWorld(1)
+    world = SimWorld(seed)
     members = create_cluster(world, controllers, 3, settings or {})
     for broker in members.brokers:
         broker.object_store = object_store
