@@ -3,6 +3,7 @@
 from typing import Any
 
 from ottla.server.core.raft.election import EpochElection
+from ottla.server.core.raft.positions import EpochAndOffset
 from ottla.server.core.raft.replica import Replica
 from ottla.server.core.raft.roles.leader import Leader
 from ottla.server.core.raft.rpcs import vote
@@ -12,8 +13,13 @@ from tests.sim.planted.scenarios import LAGGING_VOTER
 from tests.sim.scenarios.worlds import CLUSTER
 
 
+class _AlwaysUpToDate(EpochAndOffset):
+    def __ge__(self, other: object) -> bool:
+        return True
+
+
 def _voters_do_not_compare_logs() -> Plant:
-    return instead(vote, "EpochAndOffset", lambda epoch, offset: (1 << 30, 1 << 60))
+    return instead(vote, "EpochAndOffset", _AlwaysUpToDate)
 
 
 def _a_restart_loses_the_vote() -> Plant:

@@ -6,6 +6,7 @@ import pytest
 
 from ottla.server.core.raft import leader_log, starting, transitions
 from ottla.server.core.raft.election import EpochElection
+from ottla.server.core.raft.positions import EpochAndOffset
 from ottla.server.core.raft.replica import Replica
 from ottla.server.core.raft.roles.leader import Leader
 from ottla.server.core.raft.roles.unattached import Unattached
@@ -16,8 +17,13 @@ from tests.support.seeded import PlantedBug
 pytestmark = pytest.mark.integration
 
 
+class _AlwaysUpToDate(EpochAndOffset):
+    def __ge__(self, other: object) -> bool:
+        return True
+
+
 def vote_without_looking_at_the_log(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(vote, "EpochAndOffset", lambda epoch, offset: (1 << 30, 1 << 60))
+    patch.setattr(vote, "EpochAndOffset", _AlwaysUpToDate)
 
 
 def vote_before_it_is_durable(patch: pytest.MonkeyPatch) -> None:
