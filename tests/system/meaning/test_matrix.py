@@ -20,9 +20,12 @@ EACH_WRITER = pytest.mark.parametrize(
 )
 
 
-def assert_no_problems(world, cells):
+def assert_no_problems(world, cells, on_cell=lambda: None):
     assert cells
-    problems = [problem for cell in cells for problem in problems_of(world, cell)]
+    problems = []
+    for cell in cells:
+        on_cell()
+        problems += problems_of(world, cell)
     assert not problems, "\n".join(problems[:30])
 
 
@@ -74,8 +77,9 @@ def test_each_transformation_keeps_the_meaning_in_some_cells(world, converter):
 
 @pytest.mark.slow
 @EACH_WRITER
-def test_every_cell_keeps_the_meaning_or_stops_for_a_reason(world, writer, converter):
-    assert_no_problems(world, list(cells_of(world, writer, converter)))
+def test_every_cell_keeps_the_meaning_or_stops_for_a_reason(world, writer, converter, restart_time_limit):
+    cells = list(cells_of(world, writer, converter))
+    assert_no_problems(world, cells, restart_time_limit)  # a writer can have thousands of cells
 
 
 @pytest.mark.parametrize("journey", JOURNEYS)
