@@ -160,3 +160,24 @@ def test_a_decimal_key_whose_base64_has_only_digits_is_read():
 def test_a_number_that_streams_has_replaced_is_no_longer_rounded_to_32_bits():
     raw = written(value={"dose": 1.5})._replace(headers=(("__ottla.value.types", b"dose=float32"),))
     assert not rewritten(raw, value=b'{"dose":1234567.89}').headers
+
+
+LOCAL, INSTANT, DAY = "2026-07-11T21:30:15.123", "2026-07-11T19:30:15+02:00", "2026-07-11"
+
+
+@pytest.mark.parametrize(
+    ("logical", "fitting", "others"),
+    [
+        ("timestamp-local", [LOCAL, "-infinity", "-0043-03-15T12:00:00"], [INSTANT, f"{LOCAL}Z", "08:30:00"]),
+        ("time-local", ["08:30:00", "24:00:00.5"], ["08:30:00Z", LOCAL]),
+        ("zoned", [INSTANT, f"{LOCAL}Z", "infinity"], [LOCAL, DAY]),
+        ("zonedtime", ["08:30:00Z", "08:30:00-03:30"], ["08:30:00"]),
+        ("date-text", [DAY, "+10000-01-01", "infinity"], [LOCAL, INSTANT]),
+        ("timestamp-text", [LOCAL, INSTANT], ["soon"]),
+    ],
+)
+def test_a_time_only_keeps_a_type_of_its_own_kind(logical, fitting, others):
+    header = ("__ottla.value.types", f"at={logical}".encode())
+    for text in fitting + others:
+        record = received(written(value={"at": text})._replace(headers=(header,)))
+        assert (record.value, bool(record.headers)) == ({"at": text}, text in fitting)

@@ -170,6 +170,11 @@ REASONS = [
         lambda cell: _is_typed(cell, "default", "key") and _has_encoded_key(cell),
     ),
     Reason(
+        "A captured instant is text, so as a whole key it has no quotes, and must be declared as str.",
+        "Expected `datetime`",
+        lambda cell: _is_typed(cell, "default", "key") and _is_captured_instant(cell, cell.expected),
+    ),
+    Reason(
         "Debezium's types have no logical type in Avro, so a dataclass must declare their numbers.",
         "got `int`|got `object`",
         lambda cell: _is_typed(cell, "Avro") and _has_debezium_types(cell),

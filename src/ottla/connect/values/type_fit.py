@@ -32,7 +32,14 @@ _INTEGER: Final = Fit(frozenset({int}))
 _is_base64: Final = re.compile(r"(?=(?:....)++\Z)[A-Za-z0-9+/]++={0,2}").fullmatch
 _is_number: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:E[+-][0-9]+)?").fullmatch
 _is_uuid: Final = re.compile(r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}").fullmatch
-_is_iso: Final = re.compile(r"[+-]?[0-9]{4,}-[0-9]{2}-|[0-9]{2}:[0-9]{2}|-?(?:P|infinity)").match
+_DATE: Final = r"[+-]?[0-9]{4,}-[0-9]{2}-[0-9]{2}"
+_TIME: Final = r"[0-9]{2}:[0-9]{2}[0-9:.]*"
+_ZONE: Final = r"(?:[Zz]|[+-][0-9:]+)"
+_ISO_PATTERNS: Final = {
+    "date": _DATE,
+    **dict.fromkeys(("time", "zonedtime"), _TIME),
+    **dict.fromkeys(("timestamp", "instant", "zoned"), f"{_DATE}[Tt ]{_TIME}"),
+}
 _BY_FAMILY: Final = {
     **dict.fromkeys(("int8", "int16", "int32", "int64", "year"), _INTEGER),
     **dict.fromkeys(("float32", "float64"), Fit(_NUMBERS, {"NaN", "Infinity", "-Infinity"}.__contains__)),
@@ -50,10 +57,15 @@ _BY_FAMILY: Final = {
 def fit_of(logical: str) -> Fit:
     """Return the values that fit a type, in its encoded form or in the plain form."""
     field = meaning(logical)
+    if field.is_temporal:
+        # Debezium's ISO strings end in Z although they are local.
+        zone = {True: "", False: _ZONE, None: f"{_ZONE}?"}[
+            None if logical.endswith("-iso") else field.is_local
+        ]
+        is_iso = re.compile(f"{_ISO_PATTERNS[field.family]}{zone}|-?infinity").fullmatch
+        return Fit(_INTEGER.classes if field.unit_ns else frozenset(), is_iso)
     if field.unit_ns:
-        return Fit(frozenset({int}), _is_iso)
+        return Fit(frozenset({int, str}))
     if field.scale is not None:
         return Fit(_NUMBERS, _is_base64)
-    if field.is_temporal:
-        return Fit(frozenset(), _is_iso)
     return _BY_FAMILY.get(field.family, Fit(frozenset()))
