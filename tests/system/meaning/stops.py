@@ -81,9 +81,7 @@ def _reads_binary_key(cell):
 
 
 def _converts_untyped_time(cell):
-    has_types = (
-        _is_from_source(cell) or cell.converter == "Avro" or cell.writer == "Streams after captured row"
-    )
+    has_types = _is_from_source(cell) or cell.converter == "Avro"
     return _is(cell, "TimestampConverter") and not has_types
 
 
@@ -144,7 +142,7 @@ REASONS = [
         _reads_binary_key,
     ),
     Reason(
-        "A producer's JSON has no types, so a string must match the transformation's format.",
+        "A time that a producer or Streams has written has no type, so it must match a format.",
         "does not match pattern|Set format",
         _converts_untyped_time,
     ),

@@ -14,9 +14,11 @@ from uuid import uuid4
 import pytest
 
 from ottla.connect import ConnectError
-from ottla.connect.connectors.postgres import changes, snapshot, stream
+from ottla.connect.connectors.postgres import snapshot, stream
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres.inventory.migrations import Migrations
+from ottla.connect.connectors.postgres.large_values import LargeValues
+from ottla.connect.connectors.postgres.values.pgoutput import UNCHANGED, TableChange
 from ottla.connect.connectors.sql.source.source import SqlSource
 from ottla.connect.values import logical_types
 from ottla.testing.brokers import broker
@@ -179,10 +181,21 @@ def test_a_known_unsupported_type_and_target_pair_is_rejected(
         link.advance(4)
 
 
+async def _with_nulls(_self, _table, change, _xid):
+    """A placeholder would cause a warning, and the snapshot that it asks for would repair the copy."""
+    return TableChange(
+        change.op, change.oid, change.old, [None if text is UNCHANGED else text for text in change.new]
+    )
+
+
 PLANTED: dict[str, Callable[[pytest.MonkeyPatch], None]] = {
-    "milliseconds count as microseconds": lambda patch: patch.setitem(logical_types._NANOSECONDS, "ms", 1000),
+    "milliseconds count as microseconds": lambda patch: patch.setitem(
+        logical_types._BY_SCHEMA_NAME, "io.debezium.time.Timestamp", "timestamp-us"
+    ),
     "migrations are not noticed": lambda patch: patch.setattr(Migrations, "_of_columns", lambda *_, **__: ()),
-    "a new key loses long values": lambda patch: patch.setattr(changes, "lacks_values", lambda *_: False),
+    "a new key loses long values": lambda patch: patch.setattr(
+        LargeValues, "_with_current_values", _with_nulls
+    ),
 }
 
 
