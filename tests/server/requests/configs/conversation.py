@@ -118,6 +118,8 @@ def _plain(value: Any, hidden: Sequence[str]) -> Any:
 
 def _fields(message: Message) -> Iterator[str]:
     for name in message.FIELDS:
+        if name == "spares_small_partitions" and not getattr(message, name):
+            continue  # Ottla's own tagged field, which wasn't sent
         if name not in ("throttle_time_ms", "documentation", "unknown_tagged_fields", "topic_id"):
             yield name
 
