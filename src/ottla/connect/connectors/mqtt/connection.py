@@ -24,6 +24,8 @@ _QOS_BITS: Final = 0b110
 _PACKETS_PER_READ: Final = 500
 _RECEIVE_MAXIMUM: Final = 1_000
 """How many unacknowledged messages an MQTT 5 server may send."""
+_VERSION_5_RESPONSE_S: Final = 5
+"""How long a source waits before it tries 3.1.1. Some old servers misread CONNECT, and wait for more."""
 NEVER_EXPIRES: Final = 0xFFFF_FFFF
 PACKET_TOO_LARGE: Final = 0x95
 _FIRST_FAILURE: Final = 0x80
@@ -168,17 +170,18 @@ class Connection:
 
     @property
     def was_dropped(self) -> bool:
-        """Whether the server ended the connection without a valid response to CONNECT."""
-        return self.error is not None and not self._has_response
+        """Whether the server took the connection, but gave no valid response to CONNECT."""
+        return (self.error is not None or self._socket is not None) and not self._has_response
 
-    async def open(self, server: Server) -> None:
+    async def open(self, server: Server, response_timeout_s: float | None = None) -> None:
         """Connect and authenticate, raising Retry or ConnectError on failure."""
         self.name = f"The MQTT server {server}"
         try:
             async with asyncio.timeout(self._config.mqtt_connect_timeout_seconds):
                 await asyncio.to_thread(self._connect, server)
                 self._attach()
-                await self.until(lambda: self.has_session is not None)
+                async with asyncio.timeout(response_timeout_s):
+                    await self.until(lambda: self.has_session is not None)
         except ssl.SSLCertVerificationError as error:
             raise ConnectError(
                 f"{self.name} has a certificate that is not trusted: {error.verify_message}. Check "
@@ -394,8 +397,9 @@ async def connect(
     Args:
         prepare: Installs the callbacks before connecting. They can't be installed afterwards, because the
             server starts sending a resumed session's messages immediately.
-        falls_back_if_dropped: Whether to try 3.1.1 if the server just closes the connection, as some old ones
-            do. An outage looks the same, so this doesn't suit a sink, for which 3.1.1 can lose messages.
+        falls_back_if_dropped: Whether to try 3.1.1 if the server just closes the connection or stays silent,
+            as some old ones do. An outage looks the same, so this doesn't suit a sink, for which 3.1.1 can
+            lose messages.
 
     Raises:
         Retry: If no server is available.
@@ -406,7 +410,9 @@ async def connect(
         connection = Connection(config, client_id, version, is_clean=is_clean)
         prepare(connection)
         try:
-            await connection.open(server)
+            await connection.open(
+                server, _VERSION_5_RESPONSE_S if fallbacks and falls_back_if_dropped else None
+            )
         except BaseException as error:
             is_dropped = falls_back_if_dropped and connection.was_dropped and isinstance(error, Retry)
             connection.close()
