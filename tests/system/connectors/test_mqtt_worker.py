@@ -128,6 +128,7 @@ def test_a_device_that_resubscribes_does_not_receive_old_commands(
 ) -> None:
     topic = deployment.kafka.topic()
     example = PAGE[1].replace("vitals.pulse", topic).replace("display", "command")
+    example = f"{example.strip()}\nvalue.converter=ByteArrayConverter"  # the commands aren't JSON
     put_example(deployment, server, example.replace("retained.enabled=true", "retained.enabled=false"))
     for command in (b"measure", b"stop"):
         with Device(server.port) as device:
