@@ -13,7 +13,7 @@ from ottla.testing import Kafka, broker
 
 pytestmark = pytest.mark.integration
 
-_NOTE = "Nobody has chosen a retention"
+_NOTE = "No retention time is set"
 
 
 @pytest.fixture(scope="module")

@@ -67,7 +67,9 @@ def test_resetting_a_setting_requires_confirmation(visitor: Visitor, kafka: Kafk
 
 def test_the_settings_say_what_an_unchosen_week_deletes(visitor: Visitor, kafka: Kafka) -> None:
     assert "larger than 1 GiB" in visitor.get(f"/topics/{kafka.topic()}/settings").text
-    assert "Nobody has chosen" not in visitor.get(f"/topics/{kafka.topic(retention_ms=-1)}/settings").text
+    assert (
+        "No retention time is set" not in visitor.get(f"/topics/{kafka.topic(retention_ms=-1)}/settings").text
+    )
 
 
 def test_a_retention_preview_counts_the_messages_that_would_be_deleted(

@@ -180,7 +180,7 @@ def test_a_setting_whose_default_keeps_as_much_is_unset_without_prune(
 )
 def test_unsetting_what_erases_records_on_time_prints_a_warning(operator: Operator, setting: str) -> None:
     operator.apply(f"topics: {{a: {{config: {{{setting}}}}}}}")
-    assert "! Nobody has chosen a retention" in operator.apply("topics: {a: }")
+    assert "! No retention time is set" in operator.apply("topics: {a: }")
     assert own_settings(operator) == []
 
 

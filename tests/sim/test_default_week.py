@@ -1,4 +1,4 @@
-"""Tests that a week which nobody chose deletes only from large partitions, and that the tools say so."""
+"""Tests that the default week deletes only from large partitions, and that the tools say so."""
 
 import asyncio
 

@@ -68,7 +68,7 @@ def _read(response: DescribeConfigsResponse) -> DefaultWeek:
 
 def describe_default_week(kept_bytes: int) -> Text:
     return Text(
-        "Nobody has chosen a retention, so records older than a week are deleted only while their partition "
+        "No retention time is set, so records older than a week are deleted only while their partition "
         "is larger than {size} (segment.bytes), or {short} on a full disk. To delete them on time, set "
         "retention.ms.",
         size=with_unit("segment.bytes", str(kept_bytes)),

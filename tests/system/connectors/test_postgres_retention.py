@@ -1,4 +1,4 @@
-"""Tests that capture creates a table's topic with unlimited retention, unless somebody has chosen one."""
+"""Tests that capture creates a table's topic with unlimited retention, unless a retention is set."""
 
 import asyncio
 from collections.abc import Iterator, Mapping

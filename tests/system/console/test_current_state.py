@@ -197,7 +197,7 @@ def test_a_topic_that_loses_records_to_the_default_week_is_pointed_out(
         kafka.produce(topic, b"x" * 600_000)
 
     page.goto(f"{url}/topics/{topic}/settings?q=retention")
-    expect(page.get_by_text("Nobody has chosen a retention")).to_be_visible()
+    expect(page.get_by_text("No retention time is set")).to_be_visible()
     check_both_languages(page, "default-week-settings")
 
     page.goto(f"{url}/topics/{topic}/settings/preview?key=retention.ms&value=7d")

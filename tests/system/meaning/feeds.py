@@ -57,7 +57,7 @@ class Fed:
     record: SourceRecord
     facts: Facts
     settings: dict = field(default_factory=dict)
-    """The transformations without which nobody would use this source."""
+    """The transformations that this source normally has."""
 
 
 @dataclass(frozen=True)

@@ -50,7 +50,7 @@ class FormerDeadLetters(ReplayTarget):
         return await self._task.owned(origins)
 
     def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
-        # The topic shares the output's prefix, so whoever may write to the output can forge a dead letter.
+        # The topic shares the output's prefix, so any producer of the output can forge a dead letter.
         is_own = letter.origin.topic == self._source.only_topic
         return self._task.obstacle(letter) if is_own else ReplayObstacle.OTHER_TOPIC
 

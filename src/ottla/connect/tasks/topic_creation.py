@@ -201,7 +201,7 @@ def _holds_table(configured: Configured, topic: str) -> bool:
 
 
 async def _has_unchosen_week(admin: Admin, configs: Mapping[str, str]) -> bool:
-    """Return whether a new topic with these settings would expire by a week that nobody chose.
+    """Return whether a new topic with these settings would get the default week of retention.
 
     Only Ottla's brokers report whether they set a retention time. Asking them doesn't need any permission.
     """

@@ -1,4 +1,4 @@
-"""Finds the topics that lose records to the default week, which nobody chose."""
+"""Finds the topics that lose records to the default week of retention."""
 
 from collections.abc import Iterator
 from typing import Final
